@@ -1,5 +1,9 @@
 package io.walnut.cli;
 
+import io.walnut.cli.bench.BenchAppend;
+import io.walnut.cli.bench.BenchRead;
+import io.walnut.cli.bench.BenchResult;
+import io.walnut.cli.bench.BenchRun;
 import io.walnut.client.LogInfo;
 import io.walnut.client.Walnut;
 import java.io.IOException;
@@ -17,7 +21,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description = "Measure appends to and reads from a cluster.")
-final class BenchCommand implements Runnable {
+public final class BenchCommand implements Runnable {
     @Spec
     CommandSpec spec;
 
@@ -97,7 +101,7 @@ final class BenchCommand implements Runnable {
             name = "append",
             mixinStandardHelpOptions = true,
             description = "Append records and measure the time until each is acknowledged.")
-    static final class Append extends Verb {
+    public static final class Append extends Verb {
         @Option(
                 names = "--record-size",
                 paramLabel = "BYTES",
@@ -112,7 +116,7 @@ final class BenchCommand implements Runnable {
                 description = "Maximum number of unacknowledged records per client (default: ${DEFAULT-VALUE}).")
         int inFlight;
 
-        Append(Terminal terminal) {
+        public Append(Terminal terminal) {
             super(terminal);
         }
 
@@ -133,8 +137,8 @@ final class BenchCommand implements Runnable {
             name = "read",
             mixinStandardHelpOptions = true,
             description = "Read a log from start to end, repeatedly, and measure the time to get each record.")
-    static final class Read extends Verb {
-        Read(Terminal terminal) {
+    public static final class Read extends Verb {
+        public Read(Terminal terminal) {
             super(terminal);
         }
 

@@ -1,14 +1,14 @@
-package io.walnut.cli;
+package io.walnut.cli.bench;
 
 import io.walnut.client.LogReader;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 
 /** Reads a log from start to end. */
-final class BenchRead implements BenchRun.Workload {
+public final class BenchRead implements BenchRun.Workload {
     private final String log;
 
-    BenchRead(String log) {
+    public BenchRead(String log) {
         this.log = log;
     }
 

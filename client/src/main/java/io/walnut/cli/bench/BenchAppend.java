@@ -1,4 +1,4 @@
-package io.walnut.cli;
+package io.walnut.cli.bench;
 
 import io.walnut.client.Appender;
 import io.walnut.client.AppenderOptions;
@@ -7,12 +7,12 @@ import java.util.Random;
 import java.util.concurrent.Semaphore;
 
 /** Appends records of one size, with a limit on how many are unacknowledged. */
-final class BenchAppend implements BenchRun.Workload {
+public final class BenchAppend implements BenchRun.Workload {
     private final String log;
     private final int recordSize;
     private final int inFlight;
 
-    BenchAppend(String log, int recordSize, int inFlight) {
+    public BenchAppend(String log, int recordSize, int inFlight) {
         this.log = log;
         this.recordSize = recordSize;
         this.inFlight = inFlight;

@@ -1,4 +1,4 @@
-package io.walnut.cli;
+package io.walnut.cli.bench;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param latencies in nanoseconds, one per operation
  * @param failure one of the errors; null if there were none
  */
-record BenchResult(
+public record BenchResult(
         Histogram latencies,
         long bytes,
         long errors,
@@ -19,7 +19,7 @@ record BenchResult(
         @Nullable RuntimeException failure) {
     private static final double NANOS_PER_MICRO = 1_000;
 
-    Map<String, @Nullable Object> fields(String workload) {
+    public Map<String, @Nullable Object> fields(String workload) {
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
         fields.put("workload", workload);
         fields.put("ops_per_s", Math.round(latencies.getTotalCount() / seconds));

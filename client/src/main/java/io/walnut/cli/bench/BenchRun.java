@@ -1,4 +1,4 @@
-package io.walnut.cli;
+package io.walnut.cli.bench;
 
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -11,7 +11,7 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /** Runs a workload with several clients, each with its own connections and thread: first a warm-up, then the measurement. */
-final class BenchRun {
+public final class BenchRun {
     private static final long HIGHEST_NANOS = TimeUnit.MINUTES.toNanos(10);
 
     /** What one client does until the meter says that time is up. */
@@ -24,7 +24,7 @@ final class BenchRun {
     private final int seconds;
     private final Supplier<Walnut> connect;
 
-    BenchRun(int clients, int warmUpSeconds, int seconds, Supplier<Walnut> connect) {
+    public BenchRun(int clients, int warmUpSeconds, int seconds, Supplier<Walnut> connect) {
         this.clients = clients;
         this.warmUpSeconds = warmUpSeconds;
         this.seconds = seconds;
@@ -63,7 +63,7 @@ final class BenchRun {
     }
 
     /** Throws one of the errors if no operation succeeded. */
-    BenchResult measure(Workload workload) {
+    public BenchResult measure(Workload workload) {
         long from = System.nanoTime() + TimeUnit.SECONDS.toNanos(warmUpSeconds);
         long until = from + TimeUnit.SECONDS.toNanos(seconds);
         List<Meter> meters = new ArrayList<>();
