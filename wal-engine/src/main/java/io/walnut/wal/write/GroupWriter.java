@@ -11,10 +11,7 @@ import io.walnut.wal.state.EngineState;
 import io.walnut.wal.state.Tail;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,8 +43,7 @@ public final class GroupWriter implements EngineState.Appenders {
     private final long pipelinedBytes;
     private final JoinWindow window;
     private int threadsWriting;
-    private List<Thread> toWake = new ArrayList<>();
-    private @Nullable List<Thread> spareToWake = new ArrayList<>();
+    private final WaitersToWake toWake;
     private @Nullable WritePipeline pipeline;
 
     public GroupWriter(EngineState state, SegmentFiles files, Groups groups, Rolling rolling, Listeners listeners) {
@@ -58,6 +54,7 @@ public final class GroupWriter implements EngineState.Appenders {
         this.rolling = rolling;
         this.listeners = listeners;
         this.window = new JoinWindow(state);
+        this.toWake = new WaitersToWake(state.mutex);
         this.pipelinedBytes = Math.min(PIPELINED_BYTES, state.options.segmentBytes() / PIPELINED_PART);
         this.syncsEach = state.options.durability() instanceof Durability.Sync;
         this.observer = state.options.observer();
@@ -314,7 +311,7 @@ public final class GroupWriter implements EngineState.Appenders {
                 tail.synced(group.endLsn());
             }
             window.served(group.batches());
-            group.giveWaiters(toWake);
+            toWake.add(group);
             groups.retireOldest();
         }
     }
@@ -351,7 +348,7 @@ public final class GroupWriter implements EngineState.Appenders {
     /** After a write, successful or not: wakes the next writer and the threads that waited for the group, and tells listeners. */
     void announce() {
         handOver();
-        wake();
+        toWake.wake();
         listeners.tell();
     }
 
@@ -362,23 +359,6 @@ public final class GroupWriter implements EngineState.Appenders {
         if (next != null && mayWrite(false) && !next.appointHeir()) {
             state.work.signal();
         }
-    }
-
-    /** Wakes the threads whose records are done, without the mutex, which they may want at once. */
-    private void wake() {
-        List<Thread> woken = toWake;
-        if (woken.isEmpty()) {
-            return;
-        }
-        toWake = spareToWake == null ? new ArrayList<>() : spareToWake;
-        spareToWake = null;
-        state.mutex.unlock();
-        for (int i = 0; i < woken.size(); i++) {
-            LockSupport.unpark(woken.get(i));
-        }
-        woken.clear();
-        state.mutex.lock();
-        spareToWake = woken;
     }
 
     @Override
