@@ -5,6 +5,8 @@ import io.walnut.protocol.v1.AlterLogResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CommitCursorRequest;
 import io.walnut.protocol.v1.CommitCursorResponse;
+import io.walnut.protocol.v1.CompactLogRequest;
+import io.walnut.protocol.v1.CompactLogResponse;
 import io.walnut.protocol.v1.CreateLogRequest;
 import io.walnut.protocol.v1.DeleteLogRequest;
 import io.walnut.protocol.v1.DeleteLogResponse;
@@ -96,6 +98,19 @@ final class AdminCalls {
                 .setSettings(settings.protocol())
                 .build();
         AlterLogResponse answer = caller.call(LogServiceGrpc.getAlterLogMethod(), request, end);
+        return LogDetails.of(answer.getLog(), answer.getDetails());
+    }
+
+    LogDetails compact(String log) {
+        Deadline end = cluster.newDeadline();
+        CompactLogRequest request = CompactLogRequest.newBuilder()
+                .setName(log)
+                .setLogId(describe(log, end).id())
+                .build();
+        // A compaction can take longer than an attempt usually may.
+        Caller patient = new Caller(
+                new ClusterAccess(cluster.transport(), cluster.router(), cluster.deadline(), cluster.deadline()));
+        CompactLogResponse answer = patient.call(LogServiceGrpc.getCompactLogMethod(), request, end);
         return LogDetails.of(answer.getLog(), answer.getDetails());
     }
 

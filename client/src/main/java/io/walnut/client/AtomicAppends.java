@@ -3,12 +3,9 @@ package io.walnut.client;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendAllResponse;
 import io.walnut.protocol.v1.AppendRequest;
-import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ProducerStamp;
-import java.time.Instant;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -81,15 +78,7 @@ final class AtomicAppends {
                 throw e;
             }
             producer.appended(appends);
-            List<Appended> appended = new ArrayList<>();
-            for (AppendResponse each : answer.getAppendsList()) {
-                appended.add(new Appended(
-                        each.getFirstOffset(),
-                        each.getNextOffset(),
-                        Instant.ofEpochMilli(each.getTimestampMs()),
-                        each.getDuplicate()));
-            }
-            return appended;
+            return answer.getAppendsList().stream().map(Appended::of).toList();
         }
     }
 

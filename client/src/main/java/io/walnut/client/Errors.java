@@ -204,7 +204,7 @@ final class Errors {
         }
         String message = what + ": gave up after " + human(deadline) + ": " + failures.reasons();
         if (last instanceof WalnutException.Overloaded || last instanceof WalnutException.StorageFull) {
-            return build(last.code(), message, true, false, null, last);
+            return build(last.code(), message, true, false, last.detail, last);
         }
         return unavailable(message, last);
     }
@@ -228,7 +228,12 @@ final class Errors {
         String message = what + ": the calling thread was interrupted"
                 + (mayHaveBeenApplied ? "; the outcome is unknown" : "; nothing was changed");
         return new WalnutException.Interrupted(new Facts(
-                ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN, message, false, mayHaveBeenApplied, 0, 0, 0, 0, 0, cause));
+                ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN,
+                message,
+                false,
+                mayHaveBeenApplied,
+                ErrorDetail.getDefaultInstance(),
+                cause));
     }
 
     static WalnutException overloaded(String message) {
@@ -257,6 +262,15 @@ final class Errors {
         return build(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH, message, true, false, null, null);
     }
 
+    /** A batch that was read is damaged. */
+    static WalnutException checksum(String message, long startOffset, long endOffset) {
+        ErrorDetail batch = ErrorDetail.newBuilder()
+                .setStartOffset(startOffset)
+                .setEndOffset(endOffset)
+                .build();
+        return build(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH, message, true, false, batch, null);
+    }
+
     static WalnutException internal(String message, @Nullable Throwable cause) {
         return build(ErrorCode.ERROR_CODE_INTERNAL, message, false, false, null, cause);
     }
@@ -271,7 +285,7 @@ final class Errors {
                 failure.getMessage() + " (an earlier attempt may have been applied)",
                 failure.retryable(),
                 true,
-                null,
+                failure.detail,
                 failure);
     }
 
@@ -280,7 +294,7 @@ final class Errors {
             @Nullable String message,
             boolean retryable,
             boolean mayHaveBeenApplied,
-            @Nullable ErrorDetail bounds,
+            @Nullable ErrorDetail detail,
             @Nullable Throwable cause) {
         Row row = TABLE.get(code);
         if (row == null) {
@@ -292,11 +306,7 @@ final class Errors {
                         String.valueOf(message),
                         retryable,
                         mayHaveBeenApplied,
-                        bounds == null ? 0 : bounds.getStartOffset(),
-                        bounds == null ? 0 : bounds.getEndOffset(),
-                        bounds == null ? 0 : bounds.getRecordInBatch(),
-                        bounds == null ? 0 : bounds.getCurrentEpoch(),
-                        bounds == null ? 0 : bounds.getCursorOffset(),
+                        detail == null ? ErrorDetail.getDefaultInstance() : detail,
                         cause));
     }
 

@@ -1,7 +1,7 @@
 package io.walnut.client;
 
-import io.walnut.protocol.v1.Cursor;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -12,23 +12,37 @@ import java.util.TreeMap;
  * @param settings what happens to it by itself
  * @param bytes size of the batches with records that can be read, as they were sent
  * @param writerEpoch lowest writer epoch that may append, or 0 if no writer has used one
- * @param cursors offsets of the cursors, sorted by name
+ * @param cursorInfos the cursors, sorted by name
+ * @param compactedRecords number of records between the start and the end of the log that compactions have removed
  */
-public record LogDetails(LogInfo log, LogSettings settings, long bytes, long writerEpoch, Map<String, Long> cursors) {
+public record LogDetails(
+        LogInfo log,
+        LogSettings settings,
+        long bytes,
+        long writerEpoch,
+        List<CursorInfo> cursorInfos,
+        long compactedRecords) {
     public LogDetails {
-        cursors = Collections.unmodifiableMap(new TreeMap<>(cursors));
+        cursorInfos = List.copyOf(cursorInfos);
     }
 
     static LogDetails of(io.walnut.protocol.v1.LogInfo log, io.walnut.protocol.v1.LogDetails details) {
-        Map<String, Long> cursors = new TreeMap<>();
-        for (Cursor cursor : details.getCursorsList()) {
-            cursors.put(cursor.getName(), cursor.getOffset());
-        }
+        List<CursorInfo> cursors = details.getCursorsList().stream()
+                .map(cursor -> CursorInfo.of(cursor, log.getEndOffset()))
+                .toList();
         return new LogDetails(
                 LogInfo.of(log),
                 LogSettings.of(details.getSettings()),
                 details.getBytes(),
                 details.getWriterEpoch(),
-                cursors);
+                cursors,
+                details.getCompactedRecords());
+    }
+
+    /** Returns the offsets of the cursors, sorted by name. */
+    public Map<String, Long> cursors() {
+        Map<String, Long> offsets = new TreeMap<>();
+        cursorInfos.forEach(cursor -> offsets.put(cursor.name(), cursor.offset()));
+        return Collections.unmodifiableMap(offsets);
     }
 }

@@ -40,7 +40,6 @@ abstract class ManagedLogs {
      * @throws WalnutException.LogExists if a log of that name exists. If {@link WalnutException#mayHaveBeenApplied} is true, this
      *     call may have created it itself, in an attempt whose answer was lost
      * @throws WalnutException.InvalidRequest if the name is not allowed
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo createLog(String log) {
         return createLog(log, LogSettings.KEEP_ALL);
@@ -67,7 +66,6 @@ abstract class ManagedLogs {
      * @param log name of the log, as in {@link #createLog(String)}
      * @return the new or the existing log
      * @throws WalnutException.InvalidRequest if the name is not allowed
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo createLogIfAbsent(String log) {
         return createLogIfAbsent(log, LogSettings.KEEP_ALL);
@@ -87,7 +85,6 @@ abstract class ManagedLogs {
      * Describes a log as it is now. Every append that was acknowledged before this call is included.
      *
      * @throws WalnutException.LogNotFound if the log does not exist
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo describe(String log) {
         return admin.describe(log);
@@ -104,7 +101,6 @@ abstract class ManagedLogs {
      *
      * @param endpoint the node, as {@code host:port}
      * @throws WalnutException.LogNotFound if the log does not exist
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo describe(String log, String endpoint) {
         return admin.describeAt(log, endpoint);
@@ -119,7 +115,6 @@ abstract class ManagedLogs {
      * Returns the settings, the size, the writer epoch and the cursors of a log, besides what {@link #describe(String)} returns.
      *
      * @throws WalnutException.LogNotFound if the log does not exist
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogDetails details(String log) {
         return admin.details(log);
@@ -136,7 +131,6 @@ abstract class ManagedLogs {
      * @param settings the limits to change; start from {@link LogSettings#UNCHANGED} to keep the others
      * @return the log after the change
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogDetails alter(String log, LogSettings settings) {
         return admin.alter(log, settings);
@@ -148,13 +142,28 @@ abstract class ManagedLogs {
     }
 
     /**
+     * Compacts a log by key now, and waits until that is done.
+     *
+     * @return the log after the compaction
+     * @throws WalnutException.InvalidRequest if the settings of the log do not ask for compaction by key
+     * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
+     */
+    public LogDetails compact(String log) {
+        return admin.compact(log);
+    }
+
+    /** Compacts a log without blocking; see {@link #compact}. */
+    public CompletableFuture<LogDetails> compactAsync(String log) {
+        return async(() -> compact(log));
+    }
+
+    /**
      * Takes over a log from other writers: from now on it refuses appends with a lower writer epoch, or with none, and their
      * callers get {@link WalnutException.Fenced}. Append with {@link AppendCondition#writerEpoch}.
      *
      * @param writerEpoch 1 or more, and not lower than that of the log
      * @throws WalnutException.Fenced if the log has a higher epoch already
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo fence(String log, long writerEpoch) {
         return admin.fence(log, writerEpoch);
@@ -173,7 +182,6 @@ abstract class ManagedLogs {
      * @param offset 0 or more, and not beyond the end of the log
      * @throws WalnutException.OffsetBeyondEnd if the log ends before the offset
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public void commitCursor(String log, String cursor, long offset) {
         if (offset < 0) {
@@ -199,7 +207,6 @@ abstract class ManagedLogs {
      * @param duration for how long
      * @return the lease, with the offset of the cursor
      * @throws WalnutException.CursorLeased if another owner has the lease
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public CursorLease leaseCursor(String log, String cursor, String owner, Duration duration) {
         if (duration.toMillis() < 1) {
@@ -212,7 +219,6 @@ abstract class ManagedLogs {
      * Extends a lease from now on.
      *
      * @throws WalnutException.Fenced if another owner has taken the lease: leave the log to it
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public CursorLease extend(CursorLease lease, Duration duration) {
         if (duration.toMillis() < 1) {
@@ -234,7 +240,6 @@ abstract class ManagedLogs {
      * Lets a log forget a producer that was opened with {@link Walnut#resume}. The next one of that name begins at 0.
      *
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public void removeProducer(String log, String producer) {
         OpenProducerResponse unused = admin.openProducer(log, Producer.idOf(producer), true);
@@ -256,7 +261,6 @@ abstract class ManagedLogs {
      *
      * @return the offset of the first record that was appended at that time or later, or the end of the log if there is none
      * @throws WalnutException.LogNotFound if the log does not exist
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public long offsetAt(String log, Instant time) {
         return admin.offsetAt(log, time);
@@ -269,8 +273,6 @@ abstract class ManagedLogs {
 
     /**
      * Returns all logs, sorted by name.
-     *
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public List<LogInfo> list() {
         return list("");
@@ -279,8 +281,6 @@ abstract class ManagedLogs {
     /**
      * Returns the logs whose names begin with a prefix, sorted by name. They are fetched in pages of 1,000, so logs that are
      * created or deleted during the call may be missing or included.
-     *
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public List<LogInfo> list(String prefix) {
         return admin.list(prefix);
@@ -297,7 +297,6 @@ abstract class ManagedLogs {
      *
      * @return the sealed log with its final end offset
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo seal(String log) {
         return admin.seal(log);
@@ -315,7 +314,6 @@ abstract class ManagedLogs {
      * @param beforeOffset offset of the first record to keep; the end of the log to keep none
      * @throws WalnutException.OffsetBeyondEnd if the log ends before the offset
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public LogInfo trim(String log, long beforeOffset) {
         return admin.trim(log, beforeOffset);
@@ -331,7 +329,6 @@ abstract class ManagedLogs {
      * new log.
      *
      * @throws WalnutException.LogNotFound if the log does not exist
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public void delete(String log) {
         admin.delete(log);
@@ -347,8 +344,6 @@ abstract class ManagedLogs {
 
     /**
      * Returns the state of the cluster as one of its nodes sees it; that is the leader if this client knows it.
-     *
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public ClusterStatus status() {
         return admin.status();
@@ -363,7 +358,6 @@ abstract class ManagedLogs {
      * Returns the state of the cluster as the given node sees it. The node is asked only once.
      *
      * @param endpoint the node, as {@code host:port}
-     * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public ClusterStatus status(String endpoint) {
         return admin.statusOf(endpoint);

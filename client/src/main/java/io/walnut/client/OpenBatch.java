@@ -38,8 +38,7 @@ final class OpenBatch {
     void ended(@Nullable Appended batch, @Nullable Throwable failure) {
         for (Waiting each : waiting) {
             if (batch != null) {
-                long offset = batch.firstOffset() + each.index;
-                each.acknowledged.complete(new Appended(offset, offset + 1, batch.timestamp(), batch.duplicate()));
+                each.acknowledged.complete(batch.ofRecord(each.index));
             } else if (failure != null) {
                 each.acknowledged.completeExceptionally(failure);
             }

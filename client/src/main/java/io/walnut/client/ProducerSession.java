@@ -4,7 +4,6 @@ import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ErrorDetail;
-import java.time.Instant;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
@@ -156,8 +155,7 @@ final class ProducerSession {
         cluster.router().leads(from.endpoint());
         retries.reset();
         failures.clear();
-        Appended appended = new Appended(
-                ok.getFirstOffset(), ok.getNextOffset(), Instant.ofEpochMilli(ok.getTimestampMs()), ok.getDuplicate());
+        Appended appended = Appended.of(ok);
         pending.acknowledgeHead();
         completions.add(() -> head.future.complete(appended));
         waitingForRoom.changed();

@@ -30,7 +30,11 @@ final class RetrySchedule {
             return 0;
         }
         hops = 0;
-        return Backoff.millis(pauses++);
+        long askedMillis = failure instanceof WalnutException.Overloaded overloaded
+                ? overloaded.retryAfter().toMillis()
+                : 0;
+        // Added, so that clients which got the same hint do not all return at once.
+        return askedMillis + Backoff.millis(pauses++);
     }
 
     private boolean isRedirected(String endpoint, WalnutException failure, String leaderAddress) {

@@ -1,6 +1,8 @@
 package io.walnut.client;
 
 import io.grpc.Channel;
+import io.grpc.ClientInterceptor;
+import io.grpc.ClientInterceptors;
 import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -10,8 +12,10 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioChannelOption;
+import io.grpc.stub.MetadataUtils;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -44,6 +48,7 @@ final class Transport implements AutoCloseable {
 
     private final Function<String, ManagedChannel> open;
     private final Predicate<HostPort> isSilent;
+    private final List<ClientInterceptor> interceptors;
     private final ConcurrentMap<String, ManagedChannel> channels = new ConcurrentHashMap<>();
     private final Set<String> failed = ConcurrentHashMap.newKeySet();
     /** When each endpoint was last found to accept connections but to send nothing. Removed when it sends something. */
@@ -56,16 +61,34 @@ final class Transport implements AutoCloseable {
 
     /** Creates a transport for channels that are not TCP connections, or that need no check for silent ports. */
     Transport(Function<String, ManagedChannel> open) {
-        this(open, address -> false);
+        this(open, address -> false, List.of());
     }
 
-    private Transport(Function<String, ManagedChannel> open, Predicate<HostPort> isSilent) {
+    private Transport(
+            Function<String, ManagedChannel> open, Predicate<HostPort> isSilent, List<ClientInterceptor> interceptors) {
+        this.interceptors = interceptors;
         this.open = open;
         this.isSilent = isSilent;
     }
 
     static Transport overTcp() {
-        return new Transport(Transport::tcp, SilentPort::isAt);
+        return new Transport(Transport::tcp, SilentPort::isAt, List.of());
+    }
+
+    /** Returns a new transport whose calls pass through these interceptors, in their order. */
+    Transport through(List<ClientInterceptor> chain) {
+        return new Transport(open, isSilent, List.copyOf(chain));
+    }
+
+    /** Returns an interceptor that names the client in each call. If there are several, the last one counts. */
+    static ClientInterceptor identifyingAs(String clientId) {
+        if (!clientId.matches("[a-zA-Z0-9._-]{1,64}")) {
+            throw new IllegalArgumentException(
+                    "the client id is '" + clientId + "'; expected 1 to 64 letters, digits, '.', '_' and '-'");
+        }
+        Metadata header = new Metadata();
+        header.put(Metadata.Key.of("walnut-client-id", Metadata.ASCII_STRING_MARSHALLER), clientId);
+        return MetadataUtils.newAttachHeadersInterceptor(header);
     }
 
     /** Opens a plaintext connection. Retries by gRPC are disabled, because only the client knows what is safe to retry. */
@@ -134,7 +157,7 @@ final class Transport implements AutoCloseable {
             // own.
             channel.resetConnectBackoff();
         }
-        return channel;
+        return ClientInterceptors.interceptForward(channel, interceptors);
     }
 
     private boolean wasJustSilent(String endpoint) {

@@ -1,9 +1,12 @@
 package io.walnut.client;
 
+import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
 import io.walnut.protocol.v1.OpenProducerResponse;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -89,6 +92,7 @@ public final class Walnut extends ManagedLogs implements AutoCloseable {
         private List<String> endpoints = List.of("127.0.0.1:" + Endpoints.DEFAULT_PORT);
         private Duration deadline = DEFAULT_DEADLINE;
         private Supplier<Transport> transport = Transport::overTcp;
+        private final List<ClientInterceptor> interceptors = new ArrayList<>();
 
         private Builder() {}
 
@@ -119,6 +123,21 @@ public final class Walnut extends ManagedLogs implements AutoCloseable {
             return this;
         }
 
+        /** Adds a gRPC interceptor, as for tracing or credentials. It sees every attempt, after those added before it. */
+        public Builder interceptor(ClientInterceptor interceptor) {
+            interceptors.add(Objects.requireNonNull(interceptor, "interceptor"));
+            return this;
+        }
+
+        /**
+         * Sets the name under which quotas count this client. By default, each connection counts by itself.
+         *
+         * @throws IllegalArgumentException unless it is 1 to 64 letters, digits, {@code '.'}, {@code '_'} and {@code '-'}
+         */
+        public Builder clientId(String id) {
+            return interceptor(Transport.identifyingAs(id));
+        }
+
         Builder channels(Function<String, ManagedChannel> open) {
             transport = () -> new Transport(open);
             return this;
@@ -126,7 +145,8 @@ public final class Walnut extends ManagedLogs implements AutoCloseable {
 
         /** Creates the client. Returns at once; the client connects in the background. */
         public Walnut build() {
-            return new Walnut(new ClusterAccess(transport.get(), new Router(endpoints), deadline));
+            return new Walnut(
+                    new ClusterAccess(transport.get().through(interceptors), new Router(endpoints), deadline));
         }
     }
 

@@ -1,6 +1,8 @@
 package io.walnut.client;
 
 import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.protocol.v1.ErrorDetail;
+import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,10 +32,12 @@ public abstract sealed class WalnutException extends RuntimeException {
     private final ErrorCode code;
     private final boolean retryable;
     private final boolean mayHaveBeenApplied;
+    final ErrorDetail detail;
 
     private WalnutException(Facts facts) {
         super(facts.message(), facts.cause());
         this.code = facts.code();
+        this.detail = facts.detail();
         this.retryable = facts.retryable();
         this.mayHaveBeenApplied = facts.mayHaveBeenApplied();
     }
@@ -58,17 +62,13 @@ public abstract sealed class WalnutException extends RuntimeException {
         return mayHaveBeenApplied;
     }
 
-    /** The contents of an exception. Fields that do not apply to its type are 0. */
+    /** The contents of an exception. Numbers of the detail that do not apply to its type are 0. */
     record Facts(
             ErrorCode code,
             String message,
             boolean retryable,
             boolean mayHaveBeenApplied,
-            long startOffset,
-            long endOffset,
-            int recordInBatch,
-            long currentEpoch,
-            long cursorOffset,
+            ErrorDetail detail,
             @Nullable Throwable cause) {}
 
     /**
@@ -90,16 +90,19 @@ public abstract sealed class WalnutException extends RuntimeException {
      */
     public static final class OffsetMismatch extends InvalidRequest {
         private static final long serialVersionUID = 1L;
-        private final long endOffset;
 
         OffsetMismatch(Facts facts) {
             super(facts);
-            this.endOffset = facts.endOffset();
+        }
+
+        /** Returns the writer epoch of the log, or 0 if no writer has used one. */
+        public long currentEpoch() {
+            return detail.getCurrentEpoch();
         }
 
         /** Returns the end of the log, that is, the offset after its last record. */
         public long endOffset() {
-            return endOffset;
+            return detail.getEndOffset();
         }
     }
 
@@ -109,16 +112,14 @@ public abstract sealed class WalnutException extends RuntimeException {
      */
     public static final class CursorMoved extends InvalidRequest {
         private static final long serialVersionUID = 1L;
-        private final long cursorOffset;
 
         CursorMoved(Facts facts) {
             super(facts);
-            this.cursorOffset = facts.cursorOffset();
         }
 
         /** Returns where the cursor is. */
         public long cursorOffset() {
-            return cursorOffset;
+            return detail.getCursorOffset();
         }
     }
 
@@ -164,46 +165,38 @@ public abstract sealed class WalnutException extends RuntimeException {
     /** Thrown if the requested records have been trimmed. The log now starts at {@link #startOffset}. */
     public static final class OffsetTrimmed extends WalnutException {
         private static final long serialVersionUID = 1L;
-        private final long startOffset;
-        private final long endOffset;
 
         OffsetTrimmed(Facts facts) {
             super(facts);
-            this.startOffset = facts.startOffset();
-            this.endOffset = facts.endOffset();
         }
 
         /** Returns the first offset that can be read. */
         public long startOffset() {
-            return startOffset;
+            return detail.getStartOffset();
         }
 
         /** Returns the end of the log, that is, the offset after its last record. */
         public long endOffset() {
-            return endOffset;
+            return detail.getEndOffset();
         }
     }
 
     /** Thrown if the requested offset is beyond the end of the log, {@link #endOffset}. */
     public static final class OffsetBeyondEnd extends WalnutException {
         private static final long serialVersionUID = 1L;
-        private final long startOffset;
-        private final long endOffset;
 
         OffsetBeyondEnd(Facts facts) {
             super(facts);
-            this.startOffset = facts.startOffset();
-            this.endOffset = facts.endOffset();
         }
 
         /** Returns the first offset that can be read. */
         public long startOffset() {
-            return startOffset;
+            return detail.getStartOffset();
         }
 
         /** Returns the end of the log, that is, the offset after its last record. */
         public long endOffset() {
-            return endOffset;
+            return detail.getEndOffset();
         }
     }
 
@@ -211,16 +204,13 @@ public abstract sealed class WalnutException extends RuntimeException {
     public static final class RecordTooLarge extends WalnutException {
         private static final long serialVersionUID = 1L;
 
-        private final int recordInBatch;
-
         RecordTooLarge(Facts facts) {
             super(facts);
-            this.recordInBatch = facts.recordInBatch();
         }
 
         /** Returns the number of the record in its batch, counted from 1, or 0 if the batch as a whole is too large. */
         public int recordInBatch() {
-            return recordInBatch;
+            return detail.getRecordInBatch();
         }
     }
 
@@ -230,6 +220,16 @@ public abstract sealed class WalnutException extends RuntimeException {
 
         ChecksumMismatch(Facts facts) {
             super(facts);
+        }
+
+        /** Returns the first offset of the damaged batch that a read has reached; 0 for an append. */
+        public long startOffset() {
+            return detail.getStartOffset();
+        }
+
+        /** Returns the offset after the damaged batch, at which a read can continue; 0 for an append. */
+        public long endOffset() {
+            return detail.getEndOffset();
         }
     }
 
@@ -284,12 +284,17 @@ public abstract sealed class WalnutException extends RuntimeException {
         }
     }
 
-    /** Thrown if there was no room for an append by the deadline, either on the node or within this client's limits in flight. */
+    /** Thrown if a quota, the node, or this client's own limits left no room for a call by its deadline. */
     public static final class Overloaded extends WalnutException {
         private static final long serialVersionUID = 1L;
 
         Overloaded(Facts facts) {
             super(facts);
+        }
+
+        /** Returns how long the node asked the caller to wait before the next attempt; zero if it did not say. */
+        public Duration retryAfter() {
+            return Duration.ofMillis(Integer.toUnsignedLong(detail.getRetryAfterMs()));
         }
     }
 
@@ -311,16 +316,19 @@ public abstract sealed class WalnutException extends RuntimeException {
      */
     public static final class Fenced extends WalnutException {
         private static final long serialVersionUID = 1L;
-        private final long currentEpoch;
 
         Fenced(Facts facts) {
             super(facts);
-            this.currentEpoch = facts.currentEpoch();
+        }
+
+        /** Returns the end of the log if another writer has taken it over, and otherwise 0. */
+        public long endOffset() {
+            return detail.getEndOffset();
         }
 
         /** Returns the epoch that has taken over, or 0 if the node did not name it. */
         public long currentEpoch() {
-            return currentEpoch;
+            return detail.getCurrentEpoch();
         }
     }
 
