@@ -75,6 +75,7 @@ final class AppendCommand implements Callable<Integer> {
         volatile long firstOffset = -1;
         volatile long nextOffset = -1;
         volatile long records;
+        volatile long token;
         /** Lines given to the appender, counted before it takes them. */
         volatile long taken;
 
@@ -89,6 +90,7 @@ final class AppendCommand implements Callable<Integer> {
             }
             records += appended.count();
             nextOffset = appended.nextOffset();
+            token = appended.token();
         }
 
         /** The line that was refused. Once everything is settled, its batch is the one right after the acknowledged lines. */
@@ -112,6 +114,7 @@ final class AppendCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        records.check(resume.isPresent());
         Path path = file.filter(name -> !name.toString().equals("-")).orElse(null);
         if (path != null && Files.isDirectory(path)) {
             throw new IOException(path + " is a directory; name a file, or - for standard input");
@@ -165,6 +168,9 @@ final class AppendCommand implements Callable<Integer> {
         long bytes;
         try (ProgressBar bar = bar(totalBytes)) {
             bytes = new Lines(in).forEach((source, start, length) -> {
+                if (records.skips(source, start, length)) {
+                    return;
+                }
                 if (skip[0] > 0) {
                     skip[0]--;
                     return;
@@ -253,6 +259,8 @@ final class AppendCommand implements Callable<Integer> {
         fields.put("first_offset", progress.records == 0 ? null : progress.firstOffset);
         fields.put("next_offset", progress.records == 0 ? null : progress.nextOffset);
         fields.put("seconds", Math.round(seconds * 1_000) / 1_000.0);
+        fields.put("durability", progress.records == 0 ? null : "majority_synced");
+        fields.put("token", progress.token == 0 ? null : progress.token);
         client.output.print(terminal, fields);
     }
 

@@ -13,7 +13,7 @@ final class Lines {
 
     /** Receives lines. The bytes are valid only during the call. */
     interface Sink {
-        void line(byte[] bytes, int from, int length);
+        void line(byte[] bytes, int from, int length) throws IOException;
     }
 
     private final InputStream in;

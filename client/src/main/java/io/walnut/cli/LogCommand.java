@@ -21,7 +21,7 @@ import picocli.CommandLine.Spec;
         name = "log",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Create, list, describe, change, seal and delete logs.")
+        description = "Create, list, describe, change, compact, seal and delete logs.")
 final class LogCommand implements Runnable {
     @Spec
     CommandSpec spec;
@@ -141,8 +141,7 @@ final class LogCommand implements Runnable {
             LogSettings change = settings.on(LogSettings.UNCHANGED);
             if (change.equals(LogSettings.UNCHANGED)) {
                 throw new ParameterException(
-                        client.spec.commandLine(),
-                        "nothing to change; expected --max-age, --max-records, --max-bytes or --seal-idle");
+                        client.spec.commandLine(), "nothing to change; expected a setting, such as --max-age 7d");
             }
             client.output.print(terminal, LogRows.row(walnut.alter(log, change)));
         }
@@ -167,6 +166,24 @@ final class LogCommand implements Runnable {
         void run(Walnut walnut) throws IOException {
             UsageErrors.require(client.spec, "EPOCH", epoch, 1);
             print(walnut.fence(log, epoch));
+        }
+    }
+
+    @Command(
+            name = "compact",
+            mixinStandardHelpOptions = true,
+            description = "Compact a log by key now, instead of waiting for the leader to do it.")
+    static final class Compact extends Verb {
+        @Parameters(paramLabel = "LOG", description = "Name of a log with the setting --compact-by-key.")
+        String log;
+
+        Compact(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        void run(Walnut walnut) throws IOException {
+            client.output.print(terminal, LogRows.row(walnut.compact(log)));
         }
     }
 

@@ -4,6 +4,7 @@ import io.walnut.client.LogDetails;
 import io.walnut.client.LogInfo;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,13 @@ final class LogRows {
         row.put("max_records", orNull(details.settings().maxRecords()));
         row.put("max_bytes", orNull(details.settings().maxBytes()));
         row.put("idle_seal_ms", orNull(details.settings().idleSealMs()));
+        row.put("compact_by_key", details.settings().compactByKey());
+        row.put("keep_deletes_ms", orNull(details.settings().keepDeletesMs()));
+        row.put("compacted_records", details.compactedRecords());
+        row.put("compression", details.settings().compression().name().toLowerCase(Locale.ROOT));
+        row.put("max_record_bytes", orNull(details.settings().maxRecordBytes()));
+        row.put("quota_bytes", orNull(details.settings().maxBytesPerSecond()));
+        row.put("quota_appends", orNull(details.settings().maxAppendsPerSecond()));
         row.put("writer_epoch", orNull(details.writerEpoch()));
         row.put("cursors", details.cursors());
         return row;

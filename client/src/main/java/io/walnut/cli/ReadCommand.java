@@ -70,6 +70,6 @@ final class ReadCommand implements Callable<Integer>, PrintingCommand {
         max.ifPresent(count -> UsageErrors.require(spec, "--max", count, 1));
         ReadOptions options =
                 ReadOptions.from(from.orElseGet(() -> node.describe(walnut, log).startOffset()));
-        return node.pin(max.map(options::max).orElse(options));
+        return node.applyTo(max.map(options::max).orElse(options), terminal);
     }
 }

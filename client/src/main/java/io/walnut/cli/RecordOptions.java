@@ -9,6 +9,8 @@ import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -35,6 +37,33 @@ final class RecordOptions {
     Optional<String> key = Optional.empty();
 
     @Option(
+            names = "--key-separator",
+            paramLabel = "TEXT",
+            description =
+                    "Take the key from each line, up to the first occurrence of this text; the rest is the value.")
+    @Nullable
+    String separator;
+
+    @Option(names = "--delete", description = "Take each line as a key, and append a record that deletes it.")
+    boolean delete;
+
+    @Option(
+            names = "--time",
+            paramLabel = "TIME",
+            converter = FindCommand.WhenConverter.class,
+            description = "Event time of each record, such as 2026-01-31T09:30:00Z.")
+    @Nullable
+    Instant time;
+
+    @Option(
+            names = "--ttl",
+            paramLabel = "TIME",
+            converter = ClientOptions.TimeConverter.class,
+            description = "Time to live of each record, such as 12h. The log must be compacted by key.")
+    @Nullable
+    Duration timeToLive;
+
+    @Option(
             names = "--header",
             paramLabel = "NAME=VALUE",
             converter = HeaderConverter.class,
@@ -55,43 +84,95 @@ final class RecordOptions {
     @Nullable
     Long writerEpoch;
 
+    void check(boolean resumes) {
+        if ((key.isPresent() ? 1 : 0) + (separator != null ? 1 : 0) + (delete ? 1 : 0) > 1) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--key, --key-separator and --delete each say where the key comes from; give only one. To delete a key: echo KEY | walnut append LOG --delete");
+        }
+        if (separator != null && separator.isEmpty()) {
+            throw new ParameterException(spec.commandLine(), "--key-separator is empty; expected a text such as =");
+        }
+        if (resumes && isConditional()) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--expect and --writer-epoch append one atomic batch, so there is nothing to resume; leave out --resume");
+        }
+        UsageErrors.require(spec, "--expect", expect == null ? 0 : expect, 0);
+        UsageErrors.require(spec, "--writer-epoch", writerEpoch == null ? 1 : writerEpoch, 1);
+    }
+
     boolean isConditional() {
         return expect != null || writerEpoch != null;
     }
 
     /** Adds a line to an appender. */
-    void add(Appender appender, byte[] source, int start, int length) {
-        if (key.isEmpty() && headers.isEmpty()) {
+    void add(Appender appender, byte[] source, int start, int length) throws IOException {
+        if (key.isEmpty() && headers.isEmpty() && separator == null && !delete && time == null && timeToLive == null) {
             appender.add(source, start, length);
         } else {
             appender.add(record(source, start, length));
         }
     }
 
-    private Record record(byte[] source, int start, int length) {
-        byte[] value = Arrays.copyOfRange(source, start, start + length);
-        return key.map(text -> Record.of(text.getBytes(StandardCharsets.UTF_8), value))
-                .orElseGet(() -> Record.of(value))
-                .withHeaders(headers.toArray(Header[]::new));
+    private Record record(byte[] source, int start, int length) throws IOException {
+        Record record =
+                keyed(Arrays.copyOfRange(source, start, start + length)).withHeaders(headers.toArray(Header[]::new));
+        record = time == null ? record : record.withTime(time);
+        return timeToLive == null ? record : record.withTimeToLive(timeToLive);
+    }
+
+    private Record keyed(byte[] line) throws IOException {
+        if (delete) {
+            return Record.delete(
+                    key(line, line.length > 0 && line[line.length - 1] == '\r' ? line.length - 1 : line.length));
+        }
+        if (separator == null) {
+            return key.map(text -> Record.of(text.getBytes(StandardCharsets.UTF_8), line))
+                    .orElseGet(() -> Record.of(line));
+        }
+        byte[] mark = separator.getBytes(StandardCharsets.UTF_8);
+        for (int at = 0; at + mark.length <= line.length; at++) {
+            if (Arrays.equals(line, at, at + mark.length, mark, 0, mark.length)) {
+                return Record.of(key(line, at), Arrays.copyOfRange(line, at + mark.length, line.length));
+            }
+        }
+        throw new IOException(
+                "a line of " + line.length + " bytes has no '" + separator + "'; expected KEY" + separator + "VALUE");
+    }
+
+    /** A key must match those of other records, so what an editor adds to a file is not a part of it. */
+    private static byte[] key(byte[] line, int end) throws IOException {
+        String begin = new String(line, 0, Math.min(3, end), StandardCharsets.ISO_8859_1);
+        if (begin.startsWith("\u00ff\u00fe") || begin.startsWith("\u00fe\u00ff")) {
+            throw new IOException("the input is UTF-16; expected keys in UTF-8: save it again in that encoding");
+        }
+        return Arrays.copyOfRange(line, begin.equals("\u00ef\u00bb\u00bf") ? 3 : 0, end);
+    }
+
+    /** Returns whether a line is left out: a blank one, where lines have keys. */
+    boolean skips(byte[] source, int start, int length) {
+        return (delete || separator != null) && (length == 0 || (length == 1 && source[start] == '\r'));
     }
 
     /** Appends all lines as one batch, and returns the size of the input. */
     long appendAtOnce(Walnut walnut, String log, InputStream in, Consumer<Appended> acknowledged) throws IOException {
-        UsageErrors.require(spec, "--expect", expect == null ? 0 : expect, 0);
-        UsageErrors.require(spec, "--writer-epoch", writerEpoch == null ? 1 : writerEpoch, 1);
         AppendCondition condition =
                 new AppendCondition(expect == null ? -1 : expect, writerEpoch == null ? 0 : writerEpoch);
         List<Record> lines = new ArrayList<>();
         long[] taken = {0};
         long bytes = new Lines(in).forEach((source, start, length) -> {
-            taken[0] += length;
+            taken[0] += length + 2; // at least what its encoding adds
+
             if (taken[0] > MOST_BYTES) {
                 throw new ParameterException(
                         spec.commandLine(),
                         "the input has more than " + MOST_BYTES
                                 + " bytes, which do not fit into one batch; append without --expect and --writer-epoch");
             }
-            lines.add(record(source, start, length));
+            if (!skips(source, start, length)) {
+                lines.add(record(source, start, length));
+            }
         });
         if (!lines.isEmpty()) {
             acknowledged.accept(walnut.append(log, condition, lines.toArray(Record[]::new)));

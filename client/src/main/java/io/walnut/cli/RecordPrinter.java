@@ -56,6 +56,11 @@ final class RecordPrinter {
         fields.put("timestamp", record.timestamp().toString());
         record.key().ifPresent(key -> put(fields, "key", key));
         put(fields, "value", record.value());
+        if (record.isDelete()) {
+            fields.put("delete", true);
+        }
+        record.record().time().ifPresent(time -> fields.put("time", time.toString()));
+        record.record().timeToLive().ifPresent(time -> fields.put("ttl_ms", time.toMillis()));
         if (!record.headers().isEmpty()) {
             fields.put("headers", headers(record.headers()));
         }

@@ -1,6 +1,7 @@
 package io.walnut.cli;
 
 import io.walnut.client.LogSettings;
+import io.walnut.client.LogSettings.Compression;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
@@ -42,12 +43,58 @@ final class SettingsOptions {
     @Nullable
     Duration sealIdle;
 
+    @Option(names = "--compact-by-key", negatable = true, description = "Keep only the newest record of each key.")
+    @Nullable
+    Boolean compactByKey;
+
+    @Option(
+            names = "--keep-deletes",
+            paramLabel = "TIME",
+            converter = ClientOptions.TimeConverter.class,
+            description = "How long a compaction keeps a record that deletes its key (24h in a new log).")
+    @Nullable
+    Duration keepDeletes;
+
+    @Option(names = "--compression", paramLabel = "CODEC", description = "Compress new batches: none, lz4 or zstd.")
+    @Nullable
+    Compression compression;
+
+    @Option(
+            names = "--max-record-size",
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "Refuse larger records; none for the limit of the cluster.")
+    @Nullable
+    Long maxRecordSize;
+
+    @Option(
+            names = "--quota-bytes",
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "Bytes per second that all writers together may append; none for no limit.")
+    @Nullable
+    Long quotaBytes;
+
+    @Option(
+            names = "--quota-appends",
+            paramLabel = "N",
+            converter = CountConverter.class,
+            description = "Batches per second that all writers together may append; none for no limit.")
+    @Nullable
+    Long quotaAppends;
+
     /** Returns these settings with the options that were given. */
     LogSettings on(LogSettings before) {
         LogSettings settings = before;
         settings = maxAge == null ? settings : settings.withMaxAge(maxAge);
         settings = maxRecords == null ? settings : settings.withMaxRecords(maxRecords);
         settings = maxBytes == null ? settings : settings.withMaxBytes(maxBytes);
+        settings = compactByKey == null ? settings : settings.withCompactByKey(compactByKey);
+        settings = keepDeletes == null ? settings : settings.withKeepDeletes(keepDeletes);
+        settings = compression == null ? settings : settings.withCompression(compression);
+        settings = maxRecordSize == null ? settings : settings.withMaxRecordBytes(maxRecordSize);
+        settings = quotaBytes == null ? settings : settings.withMaxBytesPerSecond(quotaBytes);
+        settings = quotaAppends == null ? settings : settings.withMaxAppendsPerSecond(quotaAppends);
         return sealIdle == null ? settings : settings.withIdleSeal(sealIdle);
     }
 
@@ -55,7 +102,7 @@ final class SettingsOptions {
     static final class AgeConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            return text.equals(NONE) ? Duration.ZERO : new ClientOptions.TimeConverter().convert(text);
+            return text.equalsIgnoreCase(NONE) ? Duration.ZERO : new ClientOptions.TimeConverter().convert(text);
         }
     }
 
@@ -63,7 +110,7 @@ final class SettingsOptions {
     static final class CountConverter implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.equals(NONE) ? 0L : UsageErrors.positive(text);
+            return text.equalsIgnoreCase(NONE) ? 0L : UsageErrors.positive(text);
         }
     }
 
@@ -71,7 +118,7 @@ final class SettingsOptions {
     static final class SizeConverter implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.equals(NONE) ? 0L : UsageErrors.size(text);
+            return text.equalsIgnoreCase(NONE) ? 0L : UsageErrors.size(text);
         }
     }
 }

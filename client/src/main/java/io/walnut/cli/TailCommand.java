@@ -37,7 +37,7 @@ final class TailCommand implements Callable<Integer>, PrintingCommand {
             names = {"-n", "--lines"},
             paramLabel = "COUNT",
             defaultValue = "10",
-            description = "Number of records to start with (default: ${DEFAULT-VALUE}).")
+            description = "Start this many offsets before the end (default: ${DEFAULT-VALUE}).")
     long lines;
 
     @Option(names = "--from", paramLabel = "OFFSET", description = "Start at this offset instead.")
@@ -91,7 +91,7 @@ final class TailCommand implements Callable<Integer>, PrintingCommand {
         UsageErrors.require(spec, "--lines", lines, 0);
         from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
         if (from.isPresent()) {
-            return Optional.of(node.pin(ReadOptions.from(from.get())));
+            return Optional.of(node.applyTo(ReadOptions.from(from.get()), terminal));
         }
         LogInfo described = node.describe(walnut, log);
         long start = Math.max(described.startOffset(), described.endOffset() - lines);
@@ -101,6 +101,6 @@ final class TailCommand implements Callable<Integer>, PrintingCommand {
         }
         ReadOptions options = ReadOptions.from(start);
         // Without a limit, records that are appended meanwhile would be printed, too.
-        return Optional.of(node.pin(follow ? options : options.max(count)));
+        return Optional.of(node.applyTo(follow ? options : options.max(count), terminal));
     }
 }

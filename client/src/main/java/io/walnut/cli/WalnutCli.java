@@ -45,6 +45,7 @@ public final class WalnutCli {
                         .addSubcommand(new LogCommand.Describe(terminal))
                         .addSubcommand(new LogCommand.Alter(terminal))
                         .addSubcommand(new LogCommand.Fence(terminal))
+                        .addSubcommand(new LogCommand.Compact(terminal))
                         .addSubcommand(new LogCommand.Seal(terminal))
                         .addSubcommand(new LogCommand.Rm(terminal)))
                 .addSubcommand(new AppendCommand(terminal))

@@ -58,15 +58,18 @@ final class BatchCodec {
 
     private static Record of(io.walnut.protocol.v1.Record record) {
         byte[] value = record.getValue().toByteArray();
-        if (!record.hasKey() && record.getHeadersCount() == 0) {
+        if (!record.hasKey() && record.getHeadersCount() == 0 && !record.hasTimeMs() && record.getTimeToLiveMs() == 0) {
             return Record.of(value);
         }
-        return Record.of(
+        return new Record(
                 record.hasKey() ? record.getKey().toByteArray() : null,
                 value,
                 record.getHeadersList().stream()
                         .map(header ->
                                 Header.of(header.getName(), header.getValue().toByteArray()))
-                        .toList());
+                        .toList(),
+                record.hasTimeMs() ? Instant.ofEpochMilli(record.getTimeMs()) : null,
+                record.getDelete(),
+                record.getTimeToLiveMs());
     }
 }

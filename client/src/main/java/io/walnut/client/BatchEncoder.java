@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  * RecordBatch   0A length Record                  (repeated)
- * Record        [0A length key] [12 length value] {1A length Header}
+ * Record        [0A length key] [12 length value] {1A length Header} [20 time] [28 01] [30 time to live]
  * Header        [0A length name] [12 length value]
  * </pre>
  */
@@ -69,11 +69,12 @@ final class BatchEncoder {
     void add(Record record) {
         byte @Nullable [] key = record.key().orElse(null);
         byte[] value = record.value();
-        if (key == null && record.headers().isEmpty()) {
+        byte[] last = record.lastFields();
+        if (key == null && record.headers().isEmpty() && last.length == 0) {
             add(value, 0, value.length);
             return;
         }
-        int recordLength = fieldSize(value.length);
+        int recordLength = Math.addExact(fieldSize(value.length), last.length);
         long contentBytes = value.length;
         if (key != null) {
             contentBytes += key.length;
@@ -105,6 +106,7 @@ final class BatchEncoder {
             }
             valueField(headerValue, 0, headerValue.length);
         }
+        bytes(last, 0, last.length);
         count++;
     }
 

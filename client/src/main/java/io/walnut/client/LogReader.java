@@ -86,17 +86,25 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
      */
     public @Nullable StoredRecord poll(Duration timeout) {
         long from = System.nanoTime();
+        boolean late = false;
+        long lateOffset = 0;
         while (true) {
             StoredRecord record = fetcher.poll();
             if (record != null) {
                 nextOffset = record.offset() + 1;
                 return record;
             }
+            nextOffset = fetcher.nextOffset(); // beyond gaps, and records that do not match
             if (isAtEnd()) {
                 return null;
             }
             long left = TimeUnit.NANOSECONDS.convert(timeout) - (System.nanoTime() - from);
-            if (!fetcher.fetch(Math.max(left, 0)) && left <= 0) {
+            if (late && fetcher.nextOffset() > lateOffset) {
+                return null; // a filter can keep the node sending messages without records
+            }
+            late = left <= 0;
+            lateOffset = nextOffset;
+            if (!fetcher.fetch(Math.max(left, 0)) && late) {
                 return null;
             }
         }

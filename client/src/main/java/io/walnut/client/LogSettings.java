@@ -1,86 +1,193 @@
 package io.walnut.client;
 
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
- * What happens to a log by itself. The leader checks every few seconds, and decides by its clock and by the times at which records
- * were appended.
+ * The settings of a log, or changes to them. Immutable.
  *
  * <pre>{@code
  * walnut.createLog("events", LogSettings.KEEP_ALL.withMaxAge(Duration.ofDays(7)));
  * walnut.alter("events", LogSettings.UNCHANGED.withMaxBytes(10L << 30));
  * }</pre>
  *
- * <p>0 means no limit, and -1 that a limit stays as it is.
- *
- * @param maxAgeMs milliseconds after which records are deleted
- * @param maxRecords number of records above which the oldest ones are deleted
- * @param maxBytes size of the batches above which the oldest ones are deleted. The newest one always stays
- * @param idleSealMs milliseconds without an append after which the log is sealed
+ * <p>Zero means no limit. Negative limits, and times between zero and a millisecond, cause an {@link IllegalArgumentException}.
  */
-public record LogSettings(long maxAgeMs, long maxRecords, long maxBytes, long idleSealMs) {
-    /** No limits: records stay until they are trimmed, and the log is open until it is sealed. */
-    public static final LogSettings KEEP_ALL = new LogSettings(0, 0, 0, 0);
+public final class LogSettings {
+    /** Sets nothing: an existing log keeps its settings, and a new one gets the defaults. */
+    public static final LogSettings UNCHANGED = of(io.walnut.protocol.v1.LogSettings.getDefaultInstance());
 
-    /** Changes nothing. */
-    public static final LogSettings UNCHANGED = new LogSettings(-1, -1, -1, -1);
+    /** Sets everything to its default: records stay until they are trimmed, and there are no limits. */
+    public static final LogSettings KEEP_ALL = UNCHANGED
+            .withMaxAge(Duration.ZERO)
+            .withMaxRecords(0)
+            .withMaxBytes(0)
+            .withIdleSeal(Duration.ZERO)
+            .withCompactByKey(false)
+            .withKeepDeletes(Duration.ZERO)
+            .withCompression(Compression.NONE)
+            .withMaxRecordBytes(0)
+            .withMaxBytesPerSecond(0)
+            .withMaxAppendsPerSecond(0);
 
-    /** @throws IllegalArgumentException if a limit is below -1 */
-    public LogSettings {
-        if (Math.min(Math.min(maxAgeMs, maxRecords), Math.min(maxBytes, idleSealMs)) < -1) {
-            throw new IllegalArgumentException("max age " + maxAgeMs + " ms, max records " + maxRecords
-                    + ", max bytes " + maxBytes + ", idle seal " + idleSealMs
-                    + " ms; expected a limit, 0 for none, or -1 to keep it");
+    /** How the nodes store batches. Readers always get the bytes that the writer sent. */
+    public enum Compression {
+        NONE,
+        /** Fast. */
+        LZ4,
+        /** Smaller, and slower. */
+        ZSTD
+    }
+
+    private final io.walnut.protocol.v1.LogSettings values;
+
+    private LogSettings(io.walnut.protocol.v1.LogSettings values) {
+        this.values = values;
+    }
+
+    /** Deletes records that were appended longer ago. */
+    public LogSettings withMaxAge(Duration time) {
+        return with(values.toBuilder().setMaxAgeMs(millis(time)));
+    }
+
+    /** Returns the age at which records are deleted, or 0. */
+    public long maxAgeMs() {
+        return values.getMaxAgeMs();
+    }
+
+    /** Deletes the oldest records when the log spans more offsets. */
+    public LogSettings withMaxRecords(long limit) {
+        return with(values.toBuilder().setMaxRecords(checked(limit)));
+    }
+
+    /** Returns the number of offsets that are kept, or 0. */
+    public long maxRecords() {
+        return values.getMaxRecords();
+    }
+
+    /** Deletes the oldest batches when all of them take more bytes. The newest one always stays. */
+    public LogSettings withMaxBytes(long limit) {
+        return with(values.toBuilder().setMaxBytes(checked(limit)));
+    }
+
+    /** Returns the number of bytes that are kept, or 0. */
+    public long maxBytes() {
+        return values.getMaxBytes();
+    }
+
+    /** Seals the log when nothing has been appended for this long. */
+    public LogSettings withIdleSeal(Duration time) {
+        return with(values.toBuilder().setIdleSealMs(millis(time)));
+    }
+
+    /** Returns the time after which an idle log is sealed, or 0. */
+    public long idleSealMs() {
+        return values.getIdleSealMs();
+    }
+
+    /** Keeps only the newest record of each key. Records without a key stay, and offsets never change. */
+    public LogSettings withCompactByKey(boolean compact) {
+        return with(values.toBuilder().setCompactByKey(compact));
+    }
+
+    /** Returns whether the log is compacted by key. */
+    public boolean compactByKey() {
+        return values.getCompactByKey();
+    }
+
+    /** Keeps {@linkplain Record#delete deletes} this long, so that readers that lag behind see them; zero for 24 hours. */
+    public LogSettings withKeepDeletes(Duration time) {
+        return with(values.toBuilder().setKeepDeletesMs(millis(time)));
+    }
+
+    /** Returns how long deletes are kept, or 0 for 24 hours. */
+    public long keepDeletesMs() {
+        return values.getKeepDeletesMs();
+    }
+
+    /** Compresses the batches that are appended from now on. */
+    public LogSettings withCompression(Compression compression) {
+        return with(values.toBuilder()
+                .setCompression(io.walnut.protocol.v1.Compression.valueOf("COMPRESSION_" + compression)));
+    }
+
+    /** Returns how new batches are compressed. */
+    public Compression compression() {
+        return switch (values.getCompression()) {
+            case COMPRESSION_LZ4 -> Compression.LZ4;
+            case COMPRESSION_ZSTD -> Compression.ZSTD;
+            case COMPRESSION_NONE, UNRECOGNIZED -> Compression.NONE;
+        };
+    }
+
+    /** Refuses records whose key, value and headers have more bytes. The limit of the cluster applies as well. */
+    public LogSettings withMaxRecordBytes(long limit) {
+        return with(values.toBuilder().setMaxRecordBytes(checked(limit)));
+    }
+
+    /** Returns the size of the largest record, or 0. */
+    public long maxRecordBytes() {
+        return values.getMaxRecordBytes();
+    }
+
+    /** Slows down all writers of the log together to this many bytes per second. */
+    public LogSettings withMaxBytesPerSecond(long limit) {
+        return with(values.toBuilder().setMaxBytesPerSecond(checked(limit)));
+    }
+
+    /** Returns the quota of bytes, or 0. */
+    public long maxBytesPerSecond() {
+        return values.getMaxBytesPerSecond();
+    }
+
+    /** Slows down all writers of the log together to this many batches per second. */
+    public LogSettings withMaxAppendsPerSecond(long limit) {
+        return with(values.toBuilder().setMaxAppendsPerSecond(checked(limit)));
+    }
+
+    /** Returns the quota of batches, or 0. */
+    public long maxAppendsPerSecond() {
+        return values.getMaxAppendsPerSecond();
+    }
+
+    private static long checked(long limit) {
+        if (limit < 0) {
+            throw new IllegalArgumentException("the limit is " + limit + "; expected a positive number, or 0 for none");
         }
+        return limit;
     }
 
-    /**
-     * Returns the same settings with this age above which records are deleted.
-     *
-     * @param age rounded down to milliseconds; zero for no limit
-     */
-    public LogSettings withMaxAge(Duration age) {
-        return new LogSettings(age.toMillis(), maxRecords, maxBytes, idleSealMs);
+    private static long millis(Duration time) {
+        if (!time.isZero() && time.toMillis() < 1) {
+            throw new IllegalArgumentException("the time is " + time + "; expected 1 ms or more, or zero for no limit");
+        }
+        return time.toMillis();
     }
 
-    /** Returns the same settings with this number of records above which the oldest are deleted; 0 for no limit. */
-    public LogSettings withMaxRecords(long records) {
-        return new LogSettings(maxAgeMs, records, maxBytes, idleSealMs);
+    private static LogSettings with(io.walnut.protocol.v1.LogSettings.Builder values) {
+        return of(values.build());
     }
 
-    /** Returns the same settings with this size above which the oldest records are deleted; 0 for no limit. */
-    public LogSettings withMaxBytes(long bytes) {
-        return new LogSettings(maxAgeMs, maxRecords, bytes, idleSealMs);
-    }
-
-    /**
-     * Returns the same settings with this time without an append after which the log is sealed.
-     *
-     * @param idle rounded down to milliseconds; zero to leave the log open
-     */
-    public LogSettings withIdleSeal(Duration idle) {
-        return new LogSettings(maxAgeMs, maxRecords, maxBytes, idle.toMillis());
+    static LogSettings of(io.walnut.protocol.v1.LogSettings values) {
+        return new LogSettings(values);
     }
 
     io.walnut.protocol.v1.LogSettings protocol() {
-        var settings = io.walnut.protocol.v1.LogSettings.newBuilder();
-        if (maxAgeMs >= 0) {
-            settings.setMaxAgeMs(maxAgeMs);
-        }
-        if (maxRecords >= 0) {
-            settings.setMaxRecords(maxRecords);
-        }
-        if (maxBytes >= 0) {
-            settings.setMaxBytes(maxBytes);
-        }
-        if (idleSealMs >= 0) {
-            settings.setIdleSealMs(idleSealMs);
-        }
-        return settings.build();
+        return values;
     }
 
-    static LogSettings of(io.walnut.protocol.v1.LogSettings settings) {
-        return new LogSettings(
-                settings.getMaxAgeMs(), settings.getMaxRecords(), settings.getMaxBytes(), settings.getIdleSealMs());
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof LogSettings settings && values.equals(settings.values);
+    }
+
+    @Override
+    public int hashCode() {
+        return values.hashCode();
+    }
+
+    @Override
+    public String toString() {
+        return "LogSettings[" + values.toString().strip().replace("\n", ", ") + "]";
     }
 }

@@ -1,5 +1,7 @@
 package io.walnut.client;
 
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -14,11 +16,29 @@ import org.jspecify.annotations.Nullable;
 // "Record" is the term of the whole product, so it is worth the clash with java.lang.Record. See package-info.java.
 @SuppressWarnings({"AvoidCommonTypeNames", "JavaLangClash"})
 public final class Record {
+    private static final byte[] NO_BYTES = {};
+
     private final byte @Nullable [] key;
     private final byte[] value;
     private final List<Header> headers;
+    private final @Nullable Instant time;
+    private final boolean deletes;
+    private final long timeToLiveMs;
 
     private Record(byte @Nullable [] key, byte[] value, List<Header> headers) {
+        this(key, value, headers, null, false, 0);
+    }
+
+    Record(
+            byte @Nullable [] key,
+            byte[] value,
+            List<Header> headers,
+            @Nullable Instant time,
+            boolean deletes,
+            long timeToLiveMs) {
+        this.time = time;
+        this.deletes = deletes;
+        this.timeToLiveMs = timeToLiveMs;
         this.key = key;
         this.value = Objects.requireNonNull(value, "value");
         this.headers = List.copyOf(headers);
@@ -34,13 +54,62 @@ public final class Record {
         return new Record(Objects.requireNonNull(key, "key"), value, List.of());
     }
 
-    static Record of(byte @Nullable [] key, byte[] value, List<Header> headers) {
-        return new Record(key, value, headers);
+    /**
+     * Creates a record that deletes a key. In a log that is {@linkplain LogSettings#withCompactByKey compacted by key}, it supersedes
+     * the earlier records of that key, and is later removed itself. Its value is empty.
+     */
+    public static Record delete(byte[] key) {
+        return new Record(Objects.requireNonNull(key, "key"), NO_BYTES, List.of(), null, true, 0);
     }
 
-    /** Returns a record with the same key and value, and with exactly these headers. */
+    /** Returns the same record with exactly these headers. */
     public Record withHeaders(Header... newHeaders) {
-        return new Record(key, value, List.of(newHeaders));
+        return new Record(key, value, List.of(newHeaders), time, deletes, timeToLiveMs);
+    }
+
+    /** Returns the same record with the time at which its event happened, rounded down to milliseconds. */
+    public Record withTime(Instant eventTime) {
+        return new Record(key, value, headers, Instant.ofEpochMilli(eventTime.toEpochMilli()), deletes, timeToLiveMs);
+    }
+
+    /**
+     * Returns the same record with a time after which a compaction removes it. That counts from its {@link #time}, or from when it is
+     * appended. Only a log that is {@linkplain LogSettings#withCompactByKey compacted by key} accepts such a record.
+     *
+     * @throws IllegalArgumentException if the time is shorter than a millisecond
+     */
+    public Record withTimeToLive(Duration timeToLive) {
+        if (timeToLive.toMillis() < 1) {
+            throw new IllegalArgumentException("the time to live is " + timeToLive + "; expected 1 ms or more");
+        }
+        return new Record(key, value, headers, time, deletes, timeToLive.toMillis());
+    }
+
+    /** Returns whether the record deletes its key. */
+    public boolean isDelete() {
+        return deletes;
+    }
+
+    /** Returns the time of the event, if the writer has set one. */
+    public Optional<Instant> time() {
+        return Optional.ofNullable(time);
+    }
+
+    /** Returns the time to live, if the writer has set one. */
+    public Optional<Duration> timeToLive() {
+        return timeToLiveMs == 0 ? Optional.empty() : Optional.of(Duration.ofMillis(timeToLiveMs));
+    }
+
+    /** Returns the encoding of the fields after the headers, which most records do not have. */
+    byte[] lastFields() {
+        if (time == null && !deletes && timeToLiveMs == 0) {
+            return NO_BYTES;
+        }
+        var fields =
+                io.walnut.protocol.v1.Record.newBuilder().setDelete(deletes).setTimeToLiveMs(timeToLiveMs);
+        return (time == null ? fields : fields.setTimeMs(time.toEpochMilli()))
+                .build()
+                .toByteArray();
     }
 
     /** Returns the key, if the record has one. The array is not a copy. */

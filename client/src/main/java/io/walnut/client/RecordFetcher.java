@@ -5,14 +5,15 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
+import io.walnut.protocol.v1.Freshness;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
-import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.TailRequest;
 import java.time.Duration;
-import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,17 +31,16 @@ final class RecordFetcher {
     private final ClusterAccess cluster;
     private final boolean tail;
     private final @Nullable String pinned;
-    private final long firstOffset;
-    /** The offset to stop at because the caller wants no more records. */
-    private final long limit;
+    private final ReadOptions options;
+    private final ReceivedRecords received;
 
-    private final ArrayDeque<StoredRecord> records = new ArrayDeque<>();
+    /** False if the reader is pinned, or content with less. Becomes true if a node does not know {@link Freshness}. */
+    private boolean linearizable;
 
-    /** The offset to fetch next. Invariant: at most the smaller one of {@code limit} and {@code stopAt}. */
-    private long received;
+    /** The nodes on whose disks the batch at {@code damagedOffset} is damaged. */
+    private final Set<String> damagedAt = new HashSet<>();
 
-    /** For a read, the end of the log at the first answer. */
-    private long stopAt = Long.MAX_VALUE;
+    private long damagedOffset = -1;
 
     /** True once there is nothing more to ask for: the log being tailed is sealed, or a node has completed the read. */
     private boolean ended;
@@ -84,23 +84,26 @@ final class RecordFetcher {
         this.cluster = cluster;
         this.tail = tail;
         this.pinned = options.endpoint().orElse(null);
-        this.firstOffset = options.from();
-        this.received = options.from();
-        this.limit = options.maxRecords() > Long.MAX_VALUE - options.from()
-                ? Long.MAX_VALUE
-                : options.from() + options.maxRecords();
+        this.options = options;
+        this.received = new ReceivedRecords(log, options, tail);
+        this.linearizable = pinned == null && !wantsFreshness();
         this.retries = new RetrySchedule(cluster);
     }
 
     /** Returns the next record that has been fetched, or null if there is none at hand. */
     @Nullable
     StoredRecord poll() {
-        return records.poll();
+        return received.poll();
+    }
+
+    /** Returns the offset to fetch next. */
+    long nextOffset() {
+        return received.next();
     }
 
     /** Returns whether no record is at hand and none will follow. */
     boolean isAtEnd() {
-        return closed || (records.isEmpty() && (ended || received >= Math.min(limit, stopAt)));
+        return closed || (received.isEmpty() && (ended || received.isComplete()));
     }
 
     /** Returns the end of the log according to the last message, or -1 before the first one. */
@@ -156,7 +159,7 @@ final class RecordFetcher {
         }
         if (clientClosed) {
             throw new IllegalStateException(
-                    "this client is closed; log '" + log + "' was read only up to offset " + received);
+                    "this client is closed; log '" + log + "' was read only up to offset " + received.next());
         }
         if (event == null) {
             waitedNanos += System.nanoTime() - from;
@@ -214,34 +217,47 @@ final class RecordFetcher {
     }
 
     private TailRequest tailRequest() {
-        return TailRequest.newBuilder()
+        TailRequest.Builder request = TailRequest.newBuilder()
                 .setLog(log)
                 .setLogId(logId)
-                .setFromOffset(received)
+                .setFromOffset(received.next())
+                .setFilter(options.filter)
+                .setAcceptsGaps(true)
                 .setConsistency(consistency())
-                .setHeartbeatMs(HEARTBEAT_MS)
-                .build();
+                .setHeartbeatMs(HEARTBEAT_MS);
+        return (wantsFreshness() ? request.setFreshness(options.freshness) : request).build();
     }
 
     private ReadRequest readRequest() {
-        long upTo = Math.min(limit, stopAt);
+
         return ReadRequest.newBuilder()
                 .setLog(log)
                 .setLogId(logId)
-                .setFromOffset(received)
-                .setMaxRecords(upTo == Long.MAX_VALUE ? 0 : upTo - received)
+                .setFromOffset(received.next())
+                .setFilter(options.filter)
+                .setAcceptsGaps(true)
+                .setMaxRecords(received.wanted())
+                .setFreshness(options.freshness)
                 .setConsistency(consistency())
                 .build();
     }
 
-    /** A pinned reader gets what its node has, however old. Otherwise a node that cannot be up to date refuses the call. */
+    private boolean wantsFreshness() {
+        return !options.freshness.equals(Freshness.getDefaultInstance());
+    }
+
     private ReadConsistency consistency() {
-        return pinned != null
-                ? ReadConsistency.READ_CONSISTENCY_COMMITTED
-                : ReadConsistency.READ_CONSISTENCY_LINEARIZABLE;
+        return linearizable
+                ? ReadConsistency.READ_CONSISTENCY_LINEARIZABLE
+                : ReadConsistency.READ_CONSISTENCY_COMMITTED;
     }
 
     private void accept(ReadResponse message) {
+        if (!linearizable && wantsFreshness() && !message.hasNextOffset()) {
+            linearizable = true;
+            hangUp();
+            return;
+        }
         heard = true;
         beats = message.getBeats();
         if (logId != 0 && message.getLogId() != logId) {
@@ -249,55 +265,79 @@ final class RecordFetcher {
                     + " now has another log of that name");
         }
         logId = message.getLogId();
-        for (StoredBatch batch : message.getBatchesList()) {
-            accept(batch);
-            damaged = 0;
+        long before = received.next();
+        try {
+            received.accept(message, endpoint);
+        } finally {
+            damaged = received.next() > before ? 0 : damaged;
         }
         endOffset = message.getEndOffset();
-        if (!tail && stopAt == Long.MAX_VALUE) {
-            stopAt = Math.max(message.getEndOffset(), firstOffset);
+        if (received.isComplete()) {
+            hangUp(); // the log may have grown, and a node that took over would send the rest
         }
         retryUntil = null;
         failures.clear();
         retries.reset();
-        if (tail && message.getSealed() && received >= message.getEndOffset()) {
+        if (tail && message.getSealed() && received.next() >= message.getEndOffset()) {
             ended = true;
-        }
-    }
-
-    private void accept(StoredBatch batch) {
-        long base = batch.getBaseOffset();
-        if (base > received) {
-            throw Errors.internal(
-                    "log '" + log + "': " + endpoint + " skipped the records from offset " + received + " to " + base,
-                    null);
-        }
-        for (StoredRecord record : BatchCodec.decode(log, batch)) {
-            if (record.offset() == received && received < limit) {
-                records.add(record);
-                received++;
-            }
         }
     }
 
     private void streamEnded(@Nullable Throwable failure) {
         if (failure == null) {
-            if (ended || received >= Math.min(limit, stopAt) || (!tail && !heard)) {
+            if (ended || received.isComplete() || (!tail && !heard)) {
                 ended = true;
                 hangUp();
                 return;
             }
-            String message = endpoint + " ended the answer at offset " + received
-                    + (stopAt == Long.MAX_VALUE ? "" : " of " + stopAt);
+            String message = endpoint + " ended the answer at offset " + received.next();
             failed(Errors.unavailable(message, null), "");
             return;
         }
         Metadata trailers = failure instanceof StatusRuntimeException e ? e.getTrailers() : null;
         ErrorDetail detail = trailers == null ? null : trailers.get(Errors.TRAILER);
+        if (detail != null && skips(detail)) {
+            hangUp();
+            return;
+        }
         boolean alone = pinned != null || cluster.router().knowsNoneBut(endpoint);
         failed(
                 cluster.transport().failure(Status.fromThrowable(failure), trailers, false, endpoint, alone),
                 detail == null ? "" : detail.getLeaderAddress());
+    }
+
+    /** Passes a range that is trimmed or lost, if the caller wants that. Throws if records are lost and it does not. */
+    private boolean skips(ErrorDetail detail) {
+        if (detail.getCode() == ErrorCode.ERROR_CODE_OFFSET_TRIMMED
+                && options.skipped.contains(Gap.Kind.TRIMMED)
+                && detail.getStartOffset() > received.next()) {
+            received.skip(Gap.Kind.TRIMMED, detail.getStartOffset());
+            return true;
+        }
+        if (!detail.hasDamage()) {
+            return false;
+        }
+        if (damagedOffset != received.next()) {
+            damagedOffset = received.next();
+            damagedAt.clear();
+        }
+        damagedAt.add(detail.getDamage().getNodeId());
+        if (damagedAt.size() < detail.getDamage().getMembers()) {
+            return false;
+        }
+        damagedAt.clear();
+        retryUntil = null;
+        if (!options.skipped.contains(Gap.Kind.LOST)) {
+            hangUp();
+            throw Errors.of(detail.toBuilder()
+                    .setCode(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH)
+                    .setMessage("offsets " + received.next() + " to " + (detail.getEndOffset() - 1) + " of log '" + log
+                            + "' are damaged on every node; repair a node from a copy, or read on from offset "
+                            + detail.getEndOffset() + ". " + endpoint + ": " + detail.getMessage())
+                    .build());
+        }
+        received.skip(Gap.Kind.LOST, detail.getEndOffset());
+        return true;
     }
 
     /** Keeps the good records that a node sent before a damaged batch, and asks another node for the rest. */
@@ -314,7 +354,7 @@ final class RecordFetcher {
     private void failed(WalnutException failure, String leaderAddress) {
         hangUp();
         // The next node may be a little behind the one that reported the end of the log.
-        boolean behind = failure.code() == ErrorCode.ERROR_CODE_OFFSET_BEYOND_END && received <= endOffset;
+        boolean behind = failure.code() == ErrorCode.ERROR_CODE_OFFSET_BEYOND_END && received.next() <= endOffset;
         if (pinned != null && retryUntil != null && retryUntil.passed()) {
             retryUntil = null; // a later call has a deadline of its own
             cluster.transport().failed(endpoint);

@@ -26,4 +26,9 @@ public record StoredRecord(long offset, Instant timestamp, Record record) {
     public List<Header> headers() {
         return record.headers();
     }
+
+    /** Returns whether the record deletes its key. */
+    public boolean isDelete() {
+        return record.isDelete();
+    }
 }

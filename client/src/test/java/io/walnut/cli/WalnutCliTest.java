@@ -330,7 +330,12 @@ class WalnutCliTest {
                         "log",
                         "--max-records",
                         "0"),
-                new Bad(ExitCode.USAGE, "nothing to change; expected --max-age", "log", "alter", "log"),
+                new Bad(
+                        ExitCode.USAGE,
+                        "nothing to change; expected a setting, such as --max-age",
+                        "log",
+                        "alter",
+                        "log"),
                 new Bad(ExitCode.USAGE, "EPOCH is 0; expected 1 or more", "log", "fence", "log", "0"),
                 new Bad(ExitCode.USAGE, "'yesterday' is not a time; expected", "find", "log", "yesterday"),
                 new Bad(

@@ -98,9 +98,9 @@ public final class Node implements AutoCloseable {
                     options(config, directory.raft()).withWalObserver(new WalMetrics(metrics.registry(), "walnut_wal"));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(member.apply(raft), onFailure));
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
-            opened(opened, logs.batcher());
+            opened(opened, logs);
             opened(opened, new StorageWatch(group, logs, config));
-            opened(opened, new Retention(group, logs, logs.batcher(), InstantSource.system()));
+
             RpcServer rpc = opened(opened, RpcServer.start(config, logs, metrics));
             Node node = new Node(config, group, logs, rpc, metrics, opened);
             node.registerGauges();

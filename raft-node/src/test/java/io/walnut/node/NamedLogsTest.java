@@ -89,10 +89,11 @@ class NamedLogsTest {
         walnut.createLog("by-count", LogSettings.KEEP_ALL.withMaxRecords(10));
         walnut.createLog("by-size", LogSettings.KEEP_ALL.withMaxBytes(50));
         walnut.createLog("by-age", LogSettings.KEEP_ALL.withMaxAge(Duration.ofSeconds(1)));
-        walnut.createLog("idle", LogSettings.KEEP_ALL.withIdleSeal(Duration.ofSeconds(1)));
+        walnut.createLog("idle");
         walnut.createLog("all");
         List<String> logs = List.of("by-count", "by-size", "by-age", "idle", "all");
         logs.forEach(log -> append(log, 25));
+        walnut.alter("idle", LogSettings.UNCHANGED.withIdleSeal(Duration.ofSeconds(1)));
 
         await("old records go", () -> walnut.describe("by-age").startOffset() == 25);
         await("only ten records stay", () -> walnut.describe("by-count").startOffset() == 15);
@@ -109,9 +110,13 @@ class NamedLogsTest {
         walnut.createLog("settings", LogSettings.KEEP_ALL.withMaxRecords(1_000).withMaxAge(Duration.ofDays(7)));
         LogDetails altered = walnut.alter("settings", LogSettings.UNCHANGED.withMaxBytes(1 << 20));
         assertThat(altered.settings())
-                .isEqualTo(new LogSettings(Duration.ofDays(7).toMillis(), 1_000, 1 << 20, 0));
+                .isEqualTo(LogSettings.KEEP_ALL
+                        .withMaxAge(Duration.ofDays(7))
+                        .withMaxRecords(1_000)
+                        .withMaxBytes(1 << 20));
         walnut.alter("settings", LogSettings.UNCHANGED.withMaxAge(Duration.ZERO));
-        assertThat(walnut.details("settings").settings()).isEqualTo(new LogSettings(0, 1_000, 1 << 20, 0));
+        assertThat(walnut.details("settings").settings())
+                .isEqualTo(LogSettings.KEEP_ALL.withMaxRecords(1_000).withMaxBytes(1 << 20));
         assertThat(walnut.createLogIfAbsent("settings", LogSettings.KEEP_ALL).endOffset())
                 .isZero();
         assertThat(walnut.details("settings").settings().maxRecords()).isEqualTo(1_000);

@@ -6,7 +6,6 @@ import io.walnut.wal.logs.Command.AppendItem;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -22,7 +21,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +49,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private final ArrayDeque<PendingAppend<R>> waiting = new ArrayDeque<>();
     private final ArrayDeque<PendingAppend<R>> gathered = new ArrayDeque<>();
     private final Set<Entry<R>> inFlight = new LinkedHashSet<>();
-    private final Set<Long> heldLogs = new HashSet<>();
+
     private long waitingBytes;
     private long admittedBytes;
     private boolean stopping;
@@ -104,8 +102,6 @@ public final class AppendBatcher<R> implements AutoCloseable {
         try {
             if (stopping) {
                 refusal = new AppendRefusedException(Reason.STOPPING, "this node is stopping");
-            } else if (!heldLogs.isEmpty() && heldLogs.contains(batch.logId())) {
-                refusal = new AppendRefusedException(Reason.HELD, "the log is being sealed, because it was idle");
             } else if (waiting.isEmpty() && fits(pending)) {
                 admit(pending);
             } else if (waitingBytes + pending.sizeBytes() <= bounds.inFlightBytes()) {
@@ -129,32 +125,6 @@ public final class AppendBatcher<R> implements AutoCloseable {
         admitted.run();
         send();
         return pending.answer;
-    }
-
-    /**
-     * Refuses appends to a log until {@link #release}, unless an append to it is in progress.
-     *
-     * @return whether that is so
-     */
-    public boolean holdIfIdle(long logId) {
-        lock.lock();
-        try {
-            Stream<PendingAppend<R>> all = Stream.concat(
-                    Stream.concat(waiting.stream(), gathered.stream()),
-                    inFlight.stream().flatMap(entry -> entry.batches().stream()));
-            return all.noneMatch(pending -> pending.batch.logId() == logId) && heldLogs.add(logId);
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    public void release(long logId) {
-        lock.lock();
-        try {
-            heldLogs.remove(logId);
-        } finally {
-            lock.unlock();
-        }
     }
 
     /** Returns the number of bytes admitted and not yet applied, without those that wait. */

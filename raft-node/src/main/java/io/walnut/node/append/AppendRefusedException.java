@@ -15,8 +15,6 @@ public final class AppendRefusedException extends Exception {
         NOT_SENT_IN_TIME,
         /** Passed to the log, but not applied by its deadline. It may still be. */
         OUTCOME_UNKNOWN,
-        /** Not appended, because the log is being sealed. */
-        HELD,
         /** Not appended, because the node is stopping. */
         STOPPING
     }

@@ -30,7 +30,8 @@ public record NodeConfig(
         Limits limits,
         Append append,
         Snapshot snapshot,
-        Duration electionTimeout) {
+        Duration electionTimeout,
+        ClientQuota quota) {
 
     /**
      * The ports that this node listens on.
@@ -64,6 +65,11 @@ public record NodeConfig(
      * @param every time, if anything was applied
      */
     public record Snapshot(long everyBytes, Duration every) {}
+
+    /** What one client may ask of this node per second; 0 for no limit. */
+    public record ClientQuota(long bytes, long requests) {
+        public static final ClientQuota NONE = new ClientQuota(0, 0);
+    }
 
     public NodeConfig {
         peers = List.copyOf(peers);
@@ -103,7 +109,8 @@ public record NodeConfig(
                         get(values, Settings.IN_FLIGHT_SIZE)),
                 new Append(get(values, Settings.IN_FLIGHT_ENTRIES), get(values, Settings.APPEND_TIMEOUT)),
                 new Snapshot(get(values, Settings.SNAPSHOT_BYTES), get(values, Settings.SNAPSHOT_EVERY)),
-                get(values, Settings.ELECTION_TIMEOUT));
+                get(values, Settings.ELECTION_TIMEOUT),
+                new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)));
         config.checkConsistency();
         return config;
     }

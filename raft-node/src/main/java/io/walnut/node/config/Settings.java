@@ -69,6 +69,17 @@ final class Settings {
             duration(Duration.ofMillis(100), Duration.ofMinutes(1)),
             "a node that hears nothing from a leader stands for election after once to twice this time");
 
+    static final Setting<Long> CLIENT_BYTES = new Setting<>(
+            "quota.client-bytes",
+            "0",
+            bytes(0, 1024 * GIB),
+            "bytes per second that one client may append, and as many that it may read; 0 for no limit");
+    static final Setting<Integer> CLIENT_REQUESTS = new Setting<>(
+            "quota.client-requests",
+            "0",
+            integer(0, 100_000_000),
+            "calls and batches per second that one client may send; 0 for no limit");
+
     static final List<Setting<?>> ALL = List.of(
             NODE_ID,
             DATA_DIR,
@@ -86,7 +97,9 @@ final class Settings {
             APPEND_TIMEOUT,
             SNAPSHOT_BYTES,
             SNAPSHOT_EVERY,
-            ELECTION_TIMEOUT);
+            ELECTION_TIMEOUT,
+            CLIENT_BYTES,
+            CLIENT_REQUESTS);
 
     /** Variables that are not settings of a node. The launchers, the client, logging, tests and the Compose file use them. */
     static final Set<String> OTHER_VARIABLES = Set.of(

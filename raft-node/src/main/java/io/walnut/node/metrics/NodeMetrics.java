@@ -33,6 +33,11 @@ public final class NodeMetrics {
     public final Counter readBytes = registry.counter("walnut_read_bytes");
     public final Counter readRecords = registry.counter("walnut_read_records");
 
+    /** Requests, and messages of reads, that waited because of a quota. */
+    public final Counter quotaDelayed = registry.counter("walnut_quota_delayed");
+
+    public final Counter quotaRefused = registry.counter("walnut_quota_refused");
+
     /** Number of open tail calls. */
     public final LongAdder tails = new LongAdder();
 

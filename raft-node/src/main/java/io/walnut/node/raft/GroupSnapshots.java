@@ -24,7 +24,7 @@ final class GroupSnapshots implements SnapshotTimer.Member {
     private final DiskRoom room;
     private final ClientId clientId = ClientId.randomId();
 
-    /** Index of the last snapshot that {@link #makeRoom} took, or -1. */
+    /** Index up to which {@link #makeRoom} last purged the log, or -1. */
     private volatile long madeRoomUpTo = -1;
 
     GroupSnapshots(RaftServer server, RaftServer.Division division, WalnutStateMachine stateMachine, DiskRoom room) {
@@ -62,7 +62,8 @@ final class GroupSnapshots implements SnapshotTimer.Member {
     public void makeRoom() throws IOException {
         LOG.info("node={} takes a snapshot to free space", division.getId());
         stateMachine.keepLatestSnapshot();
-        long index = take();
+        // Entries from the first needed one on stay on the disk anyway, and may spare a member a snapshot.
+        long index = Math.min(take(), stateMachine.neededLsn());
         stateMachine.keepLatestSnapshot();
         if (division.getRaftLog() instanceof WalRaftLog log) {
             log.purgeAllBefore(index);
@@ -90,5 +91,10 @@ final class GroupSnapshots implements SnapshotTimer.Member {
     @Override
     public boolean isShortOfRoom() {
         return room.problem().isPresent();
+    }
+
+    @Override
+    public boolean hasMuchToFree() {
+        return stateMachine.hasMuchToFree();
     }
 }

@@ -1,9 +1,9 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.logs.Pages;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.BatchReader;
-import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
@@ -49,13 +49,9 @@ public final class LogView {
         return state.index().version();
     }
 
-    /** Returns the trims and seals that the settings of the logs require at a time. */
-    public List<Command> due(long nowMs) {
-        return state.index().due(nowMs);
-    }
-
-    public boolean isDueToBeSealed(long logId, long nowMs) {
-        return state.index().isDueToBeSealed(logId, nowMs);
+    /** Returns a reader of the records of logs. */
+    public Pages pages() {
+        return new Pages(state::index, stateMachine::readCommand);
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */

@@ -259,6 +259,13 @@ public final class WalnutStateMachine extends BaseStateMachine {
         return state.neededLsn();
     }
 
+    /** Returns whether the segments that the state does not need have as many bytes as a full one. */
+    boolean hasMuchToFree() {
+        Wal open = wal;
+        return open != null
+                && open.bytesBelow(Math.min(applied.index(), state.neededLsn())) >= walOptions.segmentBytes();
+    }
+
     /** Returns the directory in which Ratis receives snapshots. */
     Path snapshotsInTransfer() {
         return snapshots.getTmpDir().toPath();

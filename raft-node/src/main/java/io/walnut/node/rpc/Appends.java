@@ -4,14 +4,16 @@ import com.codahale.metrics.Timer;
 import com.google.protobuf.ByteString;
 import io.grpc.Deadline;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.logs.BatchCompression;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
-import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogInfo;
-import java.util.Optional;
+import io.walnut.wal.logs.LogPolicy;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -25,14 +27,16 @@ final class Appends {
 
     private final NodeLogs logs;
     private final LogLookup lookup;
-    private final BatchCheck check;
+    private final Quotas quotas;
+    private final NodeConfig.Limits limits;
     private final long timeoutNanos;
     private final NodeMetrics metrics;
 
-    Appends(NodeLogs logs, LogLookup lookup, NodeConfig config, NodeMetrics metrics) {
+    Appends(NodeLogs logs, LogLookup lookup, Quotas quotas, NodeConfig config, NodeMetrics metrics) {
         this.logs = logs;
         this.lookup = lookup;
-        this.check = new BatchCheck(config.limits());
+        this.quotas = quotas;
+        this.limits = config.limits();
         this.timeoutNanos = config.append().timeout().toNanos();
         this.metrics = metrics;
     }
@@ -50,15 +54,14 @@ final class Appends {
         Once once = new Once(admitted);
         CompletableFuture<AppendResponse> answer;
         try {
-            answer = logs.append(batchOf(request), deadlineNanos(callDeadline), once);
-        } catch (RequestException | ExecutionException e) {
+            answer = logs.append(admit(List.of(request)).getFirst(), deadlineNanos(callDeadline), once);
+        } catch (RequestException | ExecutionException | IllegalStateException e) {
             answer = CompletableFuture.failedFuture(e);
         }
-        return answer.whenComplete((response, failure) -> {
+        return answer.whenComplete((_, failure) -> {
             timer.stop();
             if (failure == null) {
-                metrics.appendedRecords.inc(response.getNextOffset() - response.getFirstOffset());
-                metrics.appendedBytes.inc(request.getBatch().getRecords().size());
+                count(request);
             } else {
                 metrics.appendErrors.inc();
             }
@@ -66,11 +69,28 @@ final class Appends {
         });
     }
 
-    /** Checks a batch and finds its log. Blocks if this node must ask the leader whether the log exists. */
-    AppendItem batchOf(AppendRequest request) throws RequestException, ExecutionException {
-        RequestException.checkName(request.getLog());
-        logs.requireLeader();
-        check.check(request.getBatch());
+    /**
+     * Finds the logs of the batches of one request, and checks the batches. Blocks while the request is ahead of a quota, or if this
+     * node must ask the leader whether a log exists. That blocks the thread of a stream, so later batches cannot overtake this one.
+     */
+    List<AppendItem> admit(List<AppendRequest> requests) throws RequestException, ExecutionException {
+        List<Quotas.Use> uses = new ArrayList<>(requests.size());
+        List<AppendItem> items = new ArrayList<>(requests.size());
+        for (AppendRequest request : requests) {
+            LogInfo log = lookup.atLeader(request.getLog(), Command.ANY_LOG);
+            uses.add(new Quotas.Use(
+                    log, logs.policy(log.id()), request.getBatch().getRecords().size()));
+        }
+        quotas.admit(uses);
+        for (int i = 0; i < requests.size(); i++) {
+            items.add(item(requests.get(i), uses.get(i).log(), uses.get(i).policy()));
+        }
+        return items;
+    }
+
+    private AppendItem item(AppendRequest request, LogInfo log, LogPolicy policy) throws RequestException {
+        new BatchCheck(limits, policy).check(request.getBatch());
+        LogLookup.checkOffset(request.getProducer().getBeganAt());
         if (request.hasProducer()) {
             BatchCheck.check(request.getProducer(), request.getBatch().getCount());
         }
@@ -79,7 +99,7 @@ final class Appends {
             throw RequestException.invalid("writer epoch " + Long.toUnsignedString(request.getWriterEpoch())
                     + " exceeds the largest one, " + Long.MAX_VALUE);
         }
-        LogInfo log = find(request.getLog());
+
         // The state machine checks whether the log is sealed, because a retry of a batch that was appended before the
         // seal must still succeed.
         ByteString bytes = request.getBatch().getRecords();
@@ -90,18 +110,23 @@ final class Appends {
                 request.getProducer().getSequence(),
                 request.getBatch().getCount(),
                 request.getBatch().getCrc32C(),
-                bytes.asReadOnlyByteBuffer(),
-                request.hasExpectedOffset() ? request.getExpectedOffset() : Command.ANY_OFFSET,
+                BatchCompression.compress(bytes.asReadOnlyByteBuffer(), policy.codec()),
+                condition(request),
                 request.getWriterEpoch());
     }
 
-    private LogInfo find(String name) throws RequestException, ExecutionException {
-        Optional<LogInfo> known = logs.find(name);
-        // A leader that has been deposed without knowing it does not know logs created since then. This blocks the
-        // thread of the stream, so that later batches cannot overtake this one.
-        return known.isPresent()
-                ? known.get()
-                : lookup.find(name, Command.ANY_LOG, ReadConsistency.READ_CONSISTENCY_LINEARIZABLE);
+    void count(AppendRequest appended) {
+        metrics.appendedRecords.inc(appended.getBatch().getCount());
+        metrics.appendedBytes.inc(appended.getBatch().getRecords().size());
+    }
+
+    private long condition(AppendRequest request) {
+        if (request.hasExpectedOffset()) {
+            return request.getExpectedOffset(); // such a batch cannot be appended twice anyway
+        }
+        return request.getProducer().hasBeganAt() && request.getProducer().getSequence() == 0 && logs.stateVersion() > 1
+                ? AppendItem.producerBeganAt(request.getProducer().getBeganAt())
+                : Command.ANY_OFFSET;
     }
 
     private long deadlineNanos(@Nullable Deadline callDeadline) {

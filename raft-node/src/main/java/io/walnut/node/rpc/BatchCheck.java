@@ -11,6 +11,7 @@ import io.walnut.protocol.v1.Header;
 import io.walnut.protocol.v1.ProducerStamp;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.wal.logs.LogPolicy;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
@@ -23,8 +24,10 @@ import java.util.zip.CRC32C;
 final class BatchCheck {
     private final int maxBatchBytes;
     private final int maxRecordBytes;
+    private final LogPolicy policy;
 
-    BatchCheck(NodeConfig.Limits limits) {
+    BatchCheck(NodeConfig.Limits limits, LogPolicy policy) {
+        this.policy = policy;
         this.maxBatchBytes = limits.batchBytes();
         this.maxRecordBytes = limits.recordBytes();
     }
@@ -95,24 +98,78 @@ final class BatchCheck {
 
     private void record(CodedInputStream in, int tag, int ordinal) throws IOException, RequestException {
         int outer = in.pushLimit(lengthOf(in, tag));
+        boolean hasKey = false;
+        boolean deletes = false;
+        int valueBytes = 0;
         long size = 0;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
-            size += switch (WireFormat.getTagFieldNumber(field)) {
-                case Record.KEY_FIELD_NUMBER, Record.VALUE_FIELD_NUMBER -> skipBytes(in, field);
-                case Record.HEADERS_FIELD_NUMBER -> header(in, lengthOf(in, field));
-                default -> skip(in, field);
-            };
+            switch (WireFormat.getTagFieldNumber(field)) {
+                case Record.KEY_FIELD_NUMBER -> {
+                    hasKey = true;
+                    size += skipBytes(in, field);
+                }
+                case Record.VALUE_FIELD_NUMBER -> {
+                    valueBytes = skipBytes(in, field);
+                    size += valueBytes;
+                }
+                case Record.HEADERS_FIELD_NUMBER -> size += header(in, lengthOf(in, field));
+                case Record.TIME_MS_FIELD_NUMBER -> {
+                    long _ = number(in, field);
+                }
+                case Record.DELETE_FIELD_NUMBER -> deletes = number(in, field) != 0;
+                case Record.TIME_TO_LIVE_MS_FIELD_NUMBER -> checkTimeToLive(number(in, field), ordinal);
+                default -> size += skip(in, field);
+            }
         }
         in.popLimit(outer);
-        if (size > maxRecordBytes) {
-            throw new RequestException(ErrorDetail.newBuilder()
-                    .setCode(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE)
-                    .setRecordInBatch(ordinal + 1)
-                    .setMessage("record " + (ordinal + 1) + " of the batch has " + size
-                            + " bytes; the limit of this cluster is " + maxRecordBytes
-                            + " (limits.record-size): split it, or raise the limit on all nodes")
-                    .build());
+        if (deletes && (!hasKey || valueBytes > 0)) {
+            throw RequestException.invalid(named(ordinal) + " is a delete "
+                    + (hasKey ? "with a value" : "without a key") + "; a delete must have a key and no value");
         }
+        if (size > maxRecordBytes) {
+            throw tooLarge(
+                    ordinal,
+                    size,
+                    "cluster is " + maxRecordBytes
+                            + " (limits.record-size): split it, or raise the limit on all nodes");
+        }
+        if (policy.maxRecordBytes() > 0 && size > policy.maxRecordBytes()) {
+            throw tooLarge(
+                    ordinal,
+                    size,
+                    "log is " + policy.maxRecordBytes() + ": split it, or change the settings of the log");
+        }
+    }
+
+    private void checkTimeToLive(long ms, int ordinal) throws RequestException {
+        if (ms < 0) {
+            throw RequestException.invalid(named(ordinal) + " has a time to live of " + Long.toUnsignedString(ms)
+                    + " ms; expected at most " + Long.MAX_VALUE);
+        }
+        if (ms > 0 && !policy.compactByKey()) {
+            throw RequestException.invalid(
+                    named(ordinal)
+                            + " has a time to live, which needs a log that is compacted by key; turn that setting on, or give the log a maximum age instead");
+        }
+    }
+
+    private static String named(int ordinal) {
+        return "record " + (ordinal + 1) + " of the batch";
+    }
+
+    private static RequestException tooLarge(int ordinal, long size, String limit) {
+        return new RequestException(ErrorDetail.newBuilder()
+                .setCode(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE)
+                .setRecordInBatch(ordinal + 1)
+                .setMessage(named(ordinal) + " has " + size + " bytes; the limit of this " + limit)
+                .build());
+    }
+
+    private static long number(CodedInputStream in, int tag) throws IOException {
+        if (WireFormat.getTagWireType(tag) != WireFormat.WIRETYPE_VARINT) {
+            throw new IOException("field " + WireFormat.getTagFieldNumber(tag) + " has the wrong type");
+        }
+        return in.readRawVarint64();
     }
 
     private static long header(CodedInputStream in, int length) throws IOException {

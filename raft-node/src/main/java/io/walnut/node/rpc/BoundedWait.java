@@ -25,6 +25,14 @@ final class BoundedWait {
                 "no majority answered in time; the change may have been applied, or may be applied later");
     }
 
+    /** Waits for a compaction, which continues after a timeout. */
+    void forCompaction(CompletableFuture<?> compaction) throws RequestException, ExecutionException {
+        Object _ = await(
+                compaction,
+                ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN,
+                "the compaction has not ended yet, and continues; the details of the log show its progress");
+    }
+
     /** Waits for a read barrier, which changes nothing. */
     void forBarrier(CompletableFuture<?> barrier) throws RequestException, ExecutionException {
         Object _ = await(barrier, ErrorCode.ERROR_CODE_UNAVAILABLE, "no majority answered in time");

@@ -24,6 +24,8 @@ final class Errors {
     static final Metadata.Key<ErrorDetail> TRAILER =
             Metadata.Key.of("walnut-error-bin", ProtoUtils.metadataMarshaller(ErrorDetail.getDefaultInstance()));
 
+    private static final int SHORTEST_RETRY_MS = 20;
+
     static final String NO_LEADER = "this node knows no leader at the moment";
 
     private final Function<String, Optional<String>> clientAddressOf;
@@ -94,7 +96,7 @@ final class Errors {
             case OVERLOADED -> ErrorCode.ERROR_CODE_OVERLOADED;
             case NOT_SENT_IN_TIME -> ErrorCode.ERROR_CODE_UNAVAILABLE;
             case OUTCOME_UNKNOWN -> ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN;
-            case HELD, STOPPING -> ErrorCode.ERROR_CODE_UNAVAILABLE;
+            case STOPPING -> ErrorCode.ERROR_CODE_UNAVAILABLE;
         };
     }
 
@@ -102,9 +104,12 @@ final class Errors {
         return switch (detail.getCode()) {
             case ERROR_CODE_OUTCOME_UNKNOWN ->
                 detail.setMayHaveBeenApplied(true).setRetryable(true).build();
+            case ERROR_CODE_OVERLOADED ->
+                detail.setRetryable(true)
+                        .setRetryAfterMs(Math.max(SHORTEST_RETRY_MS, detail.getRetryAfterMs()))
+                        .build();
             case ERROR_CODE_NOT_LEADER,
                     ERROR_CODE_UNAVAILABLE,
-                    ERROR_CODE_OVERLOADED,
                     ERROR_CODE_STORAGE_FULL,
                     ERROR_CODE_NODE_FAILED,
                     // The bytes were damaged in transit, and the sender still has the correct ones.

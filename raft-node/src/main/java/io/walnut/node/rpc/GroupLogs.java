@@ -1,44 +1,47 @@
 package io.walnut.node.rpc;
 
-import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.logs.Page;
+import io.walnut.node.logs.Pages;
+import io.walnut.node.logs.Upkeep;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.protocol.v1.AppendResponse;
-import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.Damage;
 import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.StatusResponse;
-import io.walnut.protocol.v1.StoredBatch;
-import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.BatchReader;
+import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
-import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeoutException;
 import java.util.function.LongConsumer;
 
 /** Serves the named logs from this node's member of the Raft group. */
-public final class GroupLogs implements NodeLogs {
-    private static final int LOCATED_AT_ONCE = 1024;
+public final class GroupLogs implements NodeLogs, AutoCloseable {
 
     private final RaftGroupNode group;
     private final LogView view;
+    private final Pages pages;
+    private final Upkeep upkeep;
     private final NodeConfig config;
     private final String version;
     private final NodeMetrics metrics;
@@ -66,6 +69,13 @@ public final class GroupLogs implements NodeLogs {
                         config.limits().entryBytes(),
                         config.limits().inFlightBytes()),
                 metrics);
+        this.pages = view.pages();
+        this.upkeep = new Upkeep(
+                pages,
+                group::isReadyLeader,
+                this::submit,
+                clock,
+                config.limits().entryBytes());
     }
 
     /** Returns the client address of the node with that id. */
@@ -76,7 +86,7 @@ public final class GroupLogs implements NodeLogs {
                 .findFirst();
     }
 
-    /** Returns the batcher, which the owner of this object must start and stop. */
+    /** Returns the batcher. */
     public AppendBatcher<?> batcher() {
         return batcher;
     }
@@ -104,42 +114,30 @@ public final class GroupLogs implements NodeLogs {
     }
 
     @Override
-    public List<StoredBatch> read(LogInfo log, long fromOffset, long maxRecords, long maxBytes)
-            throws RequestException {
-        long end = maxRecords > Long.MAX_VALUE - fromOffset ? Long.MAX_VALUE : fromOffset + maxRecords;
-        List<BatchLocation> located = view.locate(log.id(), fromOffset, LOCATED_AT_ONCE).stream()
-                .filter(location -> location.baseOffset() < end)
-                .toList();
-        // For a trimmed offset, locate() starts with the first batch that is left.
-        if (located.isEmpty() || located.getFirst().baseOffset() > fromOffset) {
-            throw gone(log, fromOffset);
-        }
-        List<StoredBatch> batches = new ArrayList<>(located.size());
-        long bytes = 0;
-        BatchReader reader = view.reader(log.id());
+    public Page read(LogInfo log, Pages.Query query) throws RequestException {
         try {
-            for (BatchLocation location : located) {
-                AppendItem item = reader.read(location);
-                bytes += item.bytes().remaining();
-                if (!batches.isEmpty() && bytes > maxBytes) {
-                    break;
-                }
-                batches.add(stored(location, item));
-            }
-        } catch (IOException e) {
-            throw unreadable(log, fromOffset, e);
+            return pages.read(log.id(), query).orElseThrow(() -> gone(log, query.fromOffset()));
+        } catch (Pages.UnreadableException e) {
+            throw unreadable(log, query.fromOffset(), e);
         }
-        return batches;
     }
 
     /** A concurrent trim or deletion may have removed the batch. Any other reason is a failure of this node. */
-    private RequestException unreadable(LogInfo log, long offset, IOException failure) {
+    private RequestException unreadable(LogInfo log, long offset, Pages.UnreadableException failure) {
         if (now(log).filter(now -> now.startOffset() <= offset).isEmpty()) {
             return gone(log, offset);
         }
-        return RequestException.of(
-                ErrorCode.ERROR_CODE_NODE_FAILED,
-                "this node cannot read offset " + offset + " from its disk: " + failure.getMessage());
+        ErrorDetail.Builder detail = ErrorDetail.newBuilder()
+                .setCode(ErrorCode.ERROR_CODE_NODE_FAILED)
+                .setMessage("this node cannot read offset " + offset + " from its disk: " + failure.getMessage());
+        if (failure.getCause() instanceof WalCorruptException) {
+            detail.setStartOffset(offset)
+                    .setEndOffset(failure.endOffset)
+                    .setDamage(Damage.newBuilder()
+                            .setNodeId(config.nodeId())
+                            .setMembers(config.peers().size()));
+        }
+        return new RequestException(detail.build());
     }
 
     /** Returns the reason why an offset that the log had when the call began is missing now. */
@@ -162,15 +160,27 @@ public final class GroupLogs implements NodeLogs {
         return find(log.name()).filter(found -> found.id() == log.id());
     }
 
-    private static StoredBatch stored(BatchLocation location, AppendItem item) {
-        return StoredBatch.newBuilder()
-                .setBaseOffset(location.baseOffset())
-                .setTimestampMs(location.timestampMs())
-                .setBatch(EncodedBatch.newBuilder()
-                        .setRecords(UnsafeByteOperations.unsafeWrap(item.bytes()))
-                        .setCount(item.count())
-                        .setCrc32C(item.crc32c()))
-                .build();
+    @Override
+    public LogPolicy policy(long logId) {
+        return pages.index().policy(logId);
+    }
+
+    @Override
+    public long compactedRecords(long logId) {
+        return pages.index()
+                .span(logId, 0, 0)
+                .map(span -> span.compaction().removed().offsets())
+                .orElse(0L);
+    }
+
+    @Override
+    public long writerEpoch(long logId) {
+        return pages.index().writerEpoch(logId);
+    }
+
+    @Override
+    public long appliedIndex() {
+        return group.appliedIndex();
     }
 
     @Override
@@ -235,7 +245,7 @@ public final class GroupLogs implements NodeLogs {
         }
         return batcher.append(batch, deadlineNanos, admitted).thenApply(outcome -> {
             try {
-                return Outcomes.response(outcome);
+                return Outcomes.response(outcome, batch.logId(), this);
             } catch (RequestException e) {
                 throw new CompletionException(e);
             }
@@ -246,23 +256,28 @@ public final class GroupLogs implements NodeLogs {
         var timer = metrics.entry.time();
         return submit(new Command.Append(clock.millis(), batches)).thenApply(result -> {
             timer.stop();
-            return switch (result) {
-                case Result.Appends(List<Result.AppendOutcome> outcomes) -> outcomes;
-                case Result.Rejected(Result.Rejection rejection) ->
-                    throw new CompletionException(Outcomes.rejected(rejection));
-                case Result.Done _, Result.Leased _, Result.Opened _ ->
-                    throw new IllegalStateException("an append returned the result of another command");
-            };
+            return ((Result.Appends) result).outcomes();
         });
     }
 
+    /** The future fails if some nodes may not know the command, or if it is rejected as a whole. */
     private CompletableFuture<Result> submit(Command command) {
+        if (view.version() < command.stateVersion()) {
+            return CompletableFuture.failedFuture(
+                    RequestException.of(
+                            ErrorCode.ERROR_CODE_UNAVAILABLE,
+                            "not every node is known to support this: start all nodes, and upgrade those with an older version"));
+        }
         return group.submit(command.encode()).thenApply(GroupLogs::decode);
     }
 
     private static Result decode(Applied applied) {
         try {
-            return Result.decode(applied.result());
+            Result result = Result.decode(applied.result());
+            if (result instanceof Result.Rejected(Result.Rejection rejection)) {
+                throw new CompletionException(Outcomes.rejected(rejection));
+            }
+            return result;
         } catch (MalformedException e) {
             throw new IllegalStateException("cannot decode the result of entry " + applied.index(), e);
         }
@@ -271,11 +286,6 @@ public final class GroupLogs implements NodeLogs {
     @Override
     public CompletableFuture<Result> apply(Command command) throws RequestException {
         requireRoom();
-        if (view.version() < LogIndex.VERSION) {
-            throw RequestException.of(
-                    ErrorCode.ERROR_CODE_UNAVAILABLE,
-                    "not every node is known to support this: start all nodes, and upgrade those with an older version");
-        }
         return submit(command);
     }
 
@@ -296,34 +306,41 @@ public final class GroupLogs implements NodeLogs {
 
     @Override
     public CompletableFuture<LogInfo> change(Command command) {
-        return submit(command).thenApply(GroupLogs::done);
-    }
-
-    private static LogInfo done(Result result) {
-        return switch (result) {
-            case Result.Done(LogInfo log) -> log;
-            case Result.Rejected(Result.Rejection rejection) ->
-                throw new CompletionException(Outcomes.rejected(rejection));
-            case Result.Appends _, Result.Leased _, Result.Opened _ ->
-                throw new IllegalStateException("a change returned the result of another command");
-        };
+        return submit(command).thenApply(result -> ((Result.Done) result).log());
     }
 
     @Override
-    public CompletableFuture<Created> create(String name, LogSettings settings, boolean ifAbsent) {
+    public CompletableFuture<?> compact(long logId) {
+        return upkeep.compact(logId).exceptionally(failure -> {
+            throw new CompletionException(
+                    switch (failure.getCause()) {
+                        case UncheckedIOException e ->
+                            RequestException.of(ErrorCode.ERROR_CODE_NODE_FAILED, "this node " + e.getMessage());
+                        case TimeoutException _ ->
+                            RequestException.of(ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN, "no majority answered in time");
+                        case null, default -> failure;
+                    });
+        });
+    }
+
+    @Override
+    public CompletableFuture<Created> create(String name, Map<Setting, Long> settings, boolean ifAbsent) {
         try {
             requireRoom();
         } catch (RequestException e) {
             return CompletableFuture.failedFuture(e);
         }
-        return submit(new Command.Create(clock.millis(), name, settings)).thenApply(result -> {
+        Command create = settings.values().stream().allMatch(value -> value == 0)
+                ? new Command.Create(clock.millis(), name)
+                : new Command.Configure(clock.millis(), name, Command.ANY_LOG, true, settings);
+        return change(create).thenApply(log -> new Created(log, true)).exceptionally(failure -> {
             if (ifAbsent
-                    && result instanceof Result.Rejected(Result.Rejection rejection)
-                    && rejection.reason() == Result.Reason.LOG_EXISTS) {
+                    && failure.getCause() instanceof RequestException refused
+                    && refused.detail().getCode() == ErrorCode.ERROR_CODE_LOG_EXISTS) {
                 return new Created(
                         find(name).orElseThrow(() -> new CompletionException(RequestException.notFound(name))), false);
             }
-            return new Created(done(result), true);
+            throw new CompletionException(failure);
         });
     }
 
@@ -342,5 +359,11 @@ public final class GroupLogs implements NodeLogs {
     @Override
     public StatusResponse status() {
         return StatusAnswer.of(group, config, version, startedMs);
+    }
+
+    @Override
+    public void close() {
+        upkeep.close();
+        batcher.close();
     }
 }

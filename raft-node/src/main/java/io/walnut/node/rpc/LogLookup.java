@@ -2,11 +2,14 @@ package io.walnut.node.rpc;
 
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.protocol.v1.Freshness;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds logs by name. This node's view may be stale, so it reports a log or an offset as missing only after a read barrier. If
@@ -15,6 +18,17 @@ import java.util.concurrent.ExecutionException;
 final class LogLookup {
     private final NodeLogs logs;
     private final BoundedWait wait;
+
+    /** When a read barrier began that has succeeded since. */
+    private volatile @Nullable Moment confirmed;
+
+    /** By both clocks, because one can be set back, and the other stands still while the machine is suspended. */
+    private record Moment(long millis, long nanos) {
+        long ageMs() {
+            return Math.max(
+                    System.currentTimeMillis() - millis, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos));
+        }
+    }
 
     LogLookup(NodeLogs logs, BoundedWait wait) {
         this.logs = logs;
@@ -25,9 +39,38 @@ final class LogLookup {
     void barrier(ReadConsistency consistency) throws RequestException, ExecutionException {
         switch (consistency) {
             case READ_CONSISTENCY_COMMITTED -> {}
-            case READ_CONSISTENCY_LINEARIZABLE -> wait.forBarrier(logs.readBarrier());
+            case READ_CONSISTENCY_LINEARIZABLE -> confirm();
             case UNRECOGNIZED -> throw RequestException.invalid("unknown consistency");
         }
+    }
+
+    private void confirm() throws RequestException, ExecutionException {
+        Moment begin = new Moment(System.currentTimeMillis(), System.nanoTime());
+        wait.forBarrier(logs.readBarrier());
+        confirmed = begin;
+    }
+
+    /** Returns when this node's view is as fresh as a reader demands. Asks the leader only if it may not be. */
+    void require(Freshness freshness) throws RequestException {
+        Moment last = confirmed;
+        long limitMs = freshness.getMaxStalenessMs();
+        if (Long.compareUnsigned(freshness.getToken(), Math.max(0, logs.appliedIndex())) > 0) {
+            catchUp("has not reached token " + Long.toUnsignedString(freshness.getToken()));
+        } else if (limitMs > 0 && (last == null || last.ageMs() >= limitMs)) {
+            catchUp("may be more than " + limitMs + " ms behind");
+        }
+    }
+
+    /** Returns a log that is to be changed, if this node is the leader. */
+    LogInfo atLeader(String name, long logId) throws RequestException, ExecutionException {
+        RequestException.checkName(name);
+        logs.requireLeader();
+        Optional<LogInfo> log = look(name, logId);
+        if (log.isEmpty()) {
+            confirm(); // a leader that has been deposed without knowing it does not know logs created since then
+            log = look(name, logId);
+        }
+        return log.orElseThrow(() -> RequestException.notFound(name));
     }
 
     /** Returns the log with that name and id, where {@link Command#ANY_LOG} matches every id. */
@@ -75,7 +118,7 @@ final class LogLookup {
 
     private void catchUp(String state) throws RequestException {
         try {
-            wait.forBarrier(logs.readBarrier());
+            confirm();
         } catch (ExecutionException | RequestException e) {
             Throwable cause = e instanceof ExecutionException && e.getCause() != null ? e.getCause() : e;
             throw RequestException.of(

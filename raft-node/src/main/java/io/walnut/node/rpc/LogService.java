@@ -14,6 +14,8 @@ import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.CommitCursorRequest;
 import io.walnut.protocol.v1.CommitCursorResponse;
+import io.walnut.protocol.v1.CompactLogRequest;
+import io.walnut.protocol.v1.CompactLogResponse;
 import io.walnut.protocol.v1.CreateLogRequest;
 import io.walnut.protocol.v1.CreateLogResponse;
 import io.walnut.protocol.v1.DeleteLogRequest;
@@ -31,6 +33,7 @@ import io.walnut.protocol.v1.ListLogsResponse;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.OpenProducerRequest;
 import io.walnut.protocol.v1.OpenProducerResponse;
+import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
 import io.walnut.protocol.v1.SealLogRequest;
@@ -41,12 +44,10 @@ import io.walnut.protocol.v1.TrimLogResponse;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogSettings;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
 
 /** The gRPC service for named logs. Its handlers run in virtual threads and may block. */
 final class LogService extends LogServiceGrpc.LogServiceImplBase implements AutoCloseable {
@@ -60,14 +61,15 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     private final TailWaiters tails;
     private final BoundedWait wait;
     private final LogLookup lookup;
-    private final ReentrantLock altering = new ReentrantLock();
+    private final Quotas quotas;
 
-    LogService(NodeLogs logs, NodeConfig config, Errors errors, NodeMetrics metrics) {
+    LogService(NodeLogs logs, NodeConfig config, Errors errors, Quotas quotas, NodeMetrics metrics) {
+        this.quotas = quotas;
         this.logs = logs;
         this.wait = new BoundedWait(config.append().timeout());
         this.lookup = new LogLookup(logs, wait);
-        this.appends = new Appends(logs, lookup, config, metrics);
-        this.transactions = new Transactions(logs, appends, wait, config.limits());
+        this.appends = new Appends(logs, lookup, quotas, config, metrics);
+        this.transactions = new Transactions(logs, appends, lookup, wait, config.limits());
         this.errors = errors;
         this.metrics = metrics;
         this.tails = new TailWaiters(logs, config.electionTimeout());
@@ -91,7 +93,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     public void createLog(CreateLogRequest request, StreamObserver<CreateLogResponse> client) {
         answer(client, () -> {
             RequestException.checkName(request.getName());
-            LogSettings settings = Settings.changed(LogSettings.KEEP_ALL, request.getSettings());
+            var settings = Settings.changes(request.getSettings());
             logs.requireLeader();
             NodeLogs.Created created = wait.forChange(logs.create(request.getName(), settings, request.getIfAbsent()));
             return CreateLogResponse.newBuilder()
@@ -113,8 +115,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             LogDetails details = details(log.name());
             return DescribeLogResponse.newBuilder()
                     .setLog(Outcomes.protocol(details.info()))
-                    .setDetails(Settings.protocol(
-                            details, logs.cursors(details.info().name())))
+                    .setDetails(Settings.protocol(details, logs))
                     .build();
         });
     }
@@ -178,18 +179,32 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     public void alterLog(AlterLogRequest request, StreamObserver<AlterLogResponse> client) {
         answer(client, () -> {
             String name = request.getName();
-            RequestException.checkName(name);
+            Command alter =
+                    new Command.Configure(0, name, request.getLogId(), false, Settings.changes(request.getSettings()));
+            return AlterLogResponse.newBuilder()
+                    .setLog(change(name, alter))
+                    .setDetails(Settings.protocol(details(name), logs))
+                    .build();
+        });
+    }
+
+    @Override
+    public void compactLog(CompactLogRequest request, StreamObserver<CompactLogResponse> client) {
+        answer(client, () -> {
             logs.requireLeader();
-            altering.lock(); // so that two requests that change different limits both take effect
-            try {
-                LogSettings settings = Settings.changed(details(name).settings(), request.getSettings());
-                return AlterLogResponse.newBuilder()
-                        .setLog(change(name, new Command.Alter(name, request.getLogId(), settings)))
-                        .setDetails(Settings.protocol(details(name), logs.cursors(name)))
-                        .build();
-            } finally {
-                altering.unlock();
+            LogInfo log =
+                    lookup.find(request.getName(), request.getLogId(), ReadConsistency.READ_CONSISTENCY_LINEARIZABLE);
+            if (!logs.policy(log.id()).compactByKey()) {
+                throw RequestException.invalid("log '" + log.name()
+                        + "' keeps all records of a key; to compact it, turn that on first: walnut log alter "
+                        + log.name() + " --compact-by-key");
             }
+            wait.forCompaction(logs.compact(log.id()));
+            LogDetails details = details(log.name());
+            return CompactLogResponse.newBuilder()
+                    .setLog(Outcomes.protocol(details.info()))
+                    .setDetails(Settings.protocol(details, logs))
+                    .build();
         });
     }
 
@@ -228,7 +243,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
 
     @Override
     public void appendAll(AppendAllRequest request, StreamObserver<AppendAllResponse> client) {
-        answer(client, () -> transactions.appendAll(request));
+        answerUncounted(client, () -> transactions.appendAll(request)); // counted with its batches
     }
 
     @Override
@@ -245,15 +260,17 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     @Override
     public void read(ReadRequest request, StreamObserver<ReadResponse> client) {
         session(client, session -> {
+            lookup.require(request.getFreshness());
             LogInfo log = lookup.findUpTo(
                     request.getLog(), request.getLogId(), request.getFromOffset(), request.getConsistency());
-            session.read(log, request.getFromOffset(), request.getMaxRecords(), request.getMaxBytes());
+            session.read(log, request);
         });
     }
 
     @Override
     public void tail(TailRequest request, StreamObserver<ReadResponse> client) {
         session(client, session -> {
+            lookup.require(request.getFreshness());
             LogInfo log = lookup.findUpTo(
                     request.getLog(), request.getLogId(), request.getFromOffset(), request.getConsistency());
             metrics.tails.increment();
@@ -275,7 +292,8 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         Context context = Context.current();
         Thread thread = Thread.ofVirtual().name("read").unstarted(context.wrap(() -> {
             try {
-                work.run(new ReadSession(logs, client, metrics));
+                quotas.admit(List.of());
+                work.run(new ReadSession(logs, client, quotas, metrics));
             } catch (Exception | Error e) { // nobody else would end the call
                 if (!client.isCancelled()) {
                     client.onError(errors.status(e));
@@ -292,6 +310,13 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     }
 
     private <T> void answer(StreamObserver<T> client, Work<T> work) {
+        answerUncounted(client, () -> {
+            quotas.admit(List.of());
+            return work.run();
+        });
+    }
+
+    private <T> void answerUncounted(StreamObserver<T> client, Work<T> work) {
         T response;
         try {
             response = work.run();

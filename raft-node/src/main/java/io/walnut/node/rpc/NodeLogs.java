@@ -1,14 +1,16 @@
 package io.walnut.node.rpc;
 
+import io.walnut.node.logs.Page;
+import io.walnut.node.logs.Pages;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.StatusResponse;
-import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import java.util.List;
 import java.util.Map;
@@ -34,13 +36,12 @@ public interface NodeLogs {
     List<LogInfo> list(String prefix, String after, int limit);
 
     /**
-     * Reads batches of a log, starting with the one that contains {@code fromOffset}. Returns at least one if there is one, even
-     * if it exceeds a limit. The bytes are verified, and are those that the client sent.
+     * Reads a page of a log. The bytes are verified.
      *
      * @param log the log as it was when the call began
      * @throws RequestException if the log was deleted meanwhile, or the offset was trimmed; contains the current bounds then
      */
-    List<StoredBatch> read(LogInfo log, long fromOffset, long maxRecords, long maxBytes) throws RequestException;
+    Page read(LogInfo log, Pages.Query query) throws RequestException;
 
     /**
      * Says why this node's view may be stale, as the predicate of a sentence about the node. Empty while it keeps up with its
@@ -67,17 +68,32 @@ public interface NodeLogs {
     CompletableFuture<AppendResponse> append(AppendItem batch, long deadlineNanos, Runnable admitted);
 
     /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
-    CompletableFuture<Created> create(String name, LogSettings settings, boolean ifAbsent);
+    CompletableFuture<Created> create(String name, Map<Setting, Long> settings, boolean ifAbsent);
 
     /**
-     * Applies a command that needs the current version of the state.
+     * Applies a command that needs room on the disks. The future fails if the command is rejected as a whole.
      *
-     * @throws RequestException if some nodes may not support it
+     * @throws RequestException if the disks are full
      */
     CompletableFuture<Result> apply(Command command) throws RequestException;
 
     /** Returns the version of the state, which says which commands every node knows. */
     int stateVersion();
+
+    /** Returns the writer epoch of a log; 0 if the log is gone. */
+    long writerEpoch(long logId);
+
+    /** Returns the policy of a log; none if the log is gone. */
+    LogPolicy policy(long logId);
+
+    /** Returns the number of records between the start and the end of a log that compactions have removed. */
+    long compactedRecords(long logId);
+
+    /** Compacts a log by key, up to its present end. */
+    CompletableFuture<?> compact(long logId);
+
+    /** Returns the index of the last entry that this node has applied. */
+    long appliedIndex();
 
     /** Returns the cursors of a log, sorted by name. */
     Map<String, CursorState> cursors(String name);

@@ -23,7 +23,7 @@ final class Outcomes {
                 .build();
     }
 
-    static AppendResponse response(Result.AppendOutcome outcome) throws RequestException {
+    static AppendResponse response(Result.AppendOutcome outcome, long logId, NodeLogs logs) throws RequestException {
         return switch (outcome) {
             case Result.Appended(long first, long next, long timestampMs, boolean duplicate) ->
                 AppendResponse.newBuilder()
@@ -31,9 +31,15 @@ final class Outcomes {
                         .setNextOffset(next)
                         .setTimestampMs(timestampMs)
                         .setDuplicate(duplicate)
+                        .setToken(logs.appliedIndex())
                         // An applied entry is committed, and a member counts towards the majority only after its sync.
                         .setDurability(Durability.DURABILITY_MAJORITY_SYNCED)
                         .build();
+            case Result.NotAppended(Result.Rejection rejection)
+            when rejection.reason() == Result.Reason.OFFSET_MISMATCH ->
+                throw new RequestException(rejected(rejection).detail().toBuilder()
+                        .setCurrentEpoch(logs.writerEpoch(logId))
+                        .build());
             case Result.NotAppended(Result.Rejection rejection) -> throw rejected(rejection);
         };
     }
@@ -55,6 +61,7 @@ final class Outcomes {
             case LOG_SEALED -> "; append to another log";
             case OUT_OF_SEQUENCE -> "; append through a new appender";
             case OFFSET_MISMATCH -> "; read what has been appended since, and try again";
+            case CURSOR_MOVED -> "; continue from where it is";
             case CURSOR_LEASED -> "; try again when the lease is over, or let its owner end it";
             case LOG_NOT_FOUND,
                     LOG_EXISTS,
@@ -62,7 +69,6 @@ final class Outcomes {
                     INVALID_NAME,
                     MALFORMED,
                     FENCED,
-                    CURSOR_MOVED,
                     ABORTED,
                     TOO_MANY_CURSORS,
                     TOO_MANY_PRODUCERS -> "";

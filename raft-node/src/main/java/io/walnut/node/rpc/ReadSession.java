@@ -1,17 +1,24 @@
 package io.walnut.node.rpc;
 
+import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.ServerCallStreamObserver;
+import io.walnut.node.logs.Page;
+import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.protocol.v1.CompactedRange;
+import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ReadConsistency;
+import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
 import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.TailRequest;
 import io.walnut.wal.logs.LogInfo;
-import java.util.List;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One read or tail call. It runs in its own virtual thread, which parks while the client does not read, so it holds only one
@@ -24,42 +31,64 @@ final class ReadSession {
     private final NodeLogs logs;
     private final ServerCallStreamObserver<ReadResponse> client;
     private final NodeMetrics metrics;
+    private final Quotas quotas;
+    private @Nullable Filter filter;
+    private boolean acceptsGaps;
     private long beatNanos; // 0: the client does not want heartbeats
     private volatile long sentNanos;
 
-    ReadSession(NodeLogs logs, ServerCallStreamObserver<ReadResponse> client, NodeMetrics metrics) {
+    ReadSession(NodeLogs logs, ServerCallStreamObserver<ReadResponse> client, Quotas quotas, NodeMetrics metrics) {
+        this.quotas = quotas;
         this.logs = logs;
         this.client = client;
         this.metrics = metrics;
     }
 
-    /**
-     * Sends the records from an offset up to one of the limits, or up to the end that the log had when the call began.
-     *
-     * @param maxRecords no limit if 0
-     * @param maxBytes no limit if 0
-     */
-    void read(LogInfo log, long fromOffset, long maxRecords, long maxBytes) throws RequestException {
-        long end = log.endOffset();
-        if (maxRecords > 0 && maxRecords < end - fromOffset) {
-            end = fromOffset + maxRecords;
-        }
-        long bytesLeft = maxBytes > 0 ? maxBytes : Long.MAX_VALUE;
-        long next = fromOffset;
+    /** Sends the records from an offset up to one of the limits, or up to the end that the log had when the call began. */
+    void read(LogInfo atStart, ReadRequest request) throws RequestException {
+        filter = Filter.of(request.getFilter());
+        acceptsGaps = request.getAcceptsGaps() || filter != null;
+        LogInfo log = atStart;
+        long recordsLeft = request.getMaxRecords() > 0 ? request.getMaxRecords() : Long.MAX_VALUE;
+        long bytesLeft = request.getMaxBytes() > 0 ? request.getMaxBytes() : Long.MAX_VALUE;
+        long next = request.getFromOffset();
+        boolean last;
         do {
-            List<StoredBatch> batches =
-                    next < end ? logs.read(log, next, end - next, Math.min(MESSAGE_BYTES, bytesLeft)) : List.of();
-            bytesLeft -= bytes(batches);
-            next = batches.isEmpty() ? end : endOf(batches);
-            boolean last = next >= end || bytesLeft <= 0;
-            if (!send(log, batches, last)) {
+            Page page = page(log, next, recordsLeft, bytesLeft);
+            if (page.compacted().size() > 0) {
+                // The records that superseded these may be newer than the call. Without them the reader would miss
+                // their keys.
+                log = current(log);
+            }
+            recordsLeft -= page.recordsFrom(next);
+            bytesLeft -= page.bytes();
+            next = page.nextOffset();
+            last = next >= log.endOffset() || recordsLeft <= 0 || bytesLeft <= 0;
+            if (!send(log, page, last)) {
                 return;
             }
-            if (last) {
-                client.onCompleted();
-                return;
-            }
-        } while (true);
+        } while (!last);
+        client.onCompleted();
+    }
+
+    /** The page is empty at the end of the log, and while the client is over its quota: it then learns that the node is there. */
+    private Page page(LogInfo log, long from, long maxRecords, long maxBytes) throws RequestException {
+        if (from >= log.endOffset() || !quotas.mayRead()) {
+            return Page.empty(from);
+        }
+        Page page = logs.read(
+                log, new Pages.Query(from, log.endOffset(), maxRecords, Math.min(MESSAGE_BYTES, maxBytes), filter));
+        quotas.read(page.bytes());
+        if (acceptsGaps || page.compacted().size() == 0) {
+            return page;
+        }
+        long gap = page.compacted().from(0);
+        if (gap == from) {
+            throw RequestException.trimmed(
+                    log.name(), from, page.compacted().to(0), current(log).endOffset());
+        }
+        return new Page(
+                page.runs().stream().filter(run -> run.baseOffset() < gap).toList(), OffsetRanges.NONE, gap);
     }
 
     /**
@@ -68,7 +97,10 @@ final class ReadSession {
      * continues at another node.
      */
     void tail(LogInfo log, TailRequest request, TailWaiters waiters) throws RequestException {
-        boolean mayBeStale = request.getConsistency() == ReadConsistency.READ_CONSISTENCY_COMMITTED;
+        filter = Filter.of(request.getFilter());
+        acceptsGaps = request.getAcceptsGaps() || filter != null;
+        boolean mayBeStale =
+                request.getConsistency() == ReadConsistency.READ_CONSISTENCY_COMMITTED && !request.hasFreshness();
         if (request.getHeartbeatMs() != 0) {
             beatNanos = TimeUnit.MILLISECONDS.toNanos(
                     Math.max(SHORTEST_BEAT_MS, Integer.toUnsignedLong(request.getHeartbeatMs())));
@@ -77,14 +109,14 @@ final class ReadSession {
         boolean sentEnd = false;
         while (true) {
             LogInfo now = current(log);
-            List<StoredBatch> batches =
-                    next < now.endOffset() ? logs.read(log, next, Long.MAX_VALUE, MESSAGE_BYTES) : List.of();
-            if (!batches.isEmpty()) {
-                next = endOf(batches);
+            Page page = page(now, next, Long.MAX_VALUE, MESSAGE_BYTES);
+            boolean advanced = page.nextOffset() > next;
+            if (advanced) {
+                next = page.nextOffset();
                 now = current(log);
             }
             boolean atEnd = next >= now.endOffset();
-            if ((!batches.isEmpty() || !sentEnd || now.sealed() || isBeatDue()) && !send(now, batches, atEnd)) {
+            if ((advanced || !sentEnd || now.sealed() || isBeatDue()) && !send(now, page, atEnd)) {
                 return;
             }
             sentEnd = atEnd;
@@ -132,15 +164,29 @@ final class ReadSession {
     }
 
     /** Waits until the client is ready, and sends one message. Returns false if the client has cancelled the call. */
-    private boolean send(LogInfo log, List<StoredBatch> batches, boolean atEnd) {
+    private boolean send(LogInfo log, Page page, boolean atEnd) {
         while (!client.isReady()) {
             if (client.isCancelled()) {
                 return false;
             }
             LockSupport.park(this);
         }
-        client.onNext(ReadResponse.newBuilder()
-                .addAllBatches(batches)
+        ReadResponse.Builder message = ReadResponse.newBuilder();
+        for (Page.Run run : page.runs()) {
+            message.addBatches(StoredBatch.newBuilder()
+                    .setBaseOffset(run.baseOffset())
+                    .setTimestampMs(run.timestampMs())
+                    .setBatch(EncodedBatch.newBuilder()
+                            .setRecords(UnsafeByteOperations.unsafeWrap(run.bytes()))
+                            .setCount(run.count())
+                            .setCrc32C(run.crc32c())));
+        }
+        OffsetRanges gaps = page.compacted();
+        for (int i = 0; i < gaps.size(); i++) {
+            message.addCompacted(
+                    CompactedRange.newBuilder().setFromOffset(gaps.from(i)).setToOffset(gaps.to(i)));
+        }
+        client.onNext(message.setNextOffset(page.nextOffset())
                 .setEndOffset(log.endOffset())
                 .setAtEnd(atEnd)
                 .setSealed(log.sealed())
@@ -148,22 +194,10 @@ final class ReadSession {
                 .setBeats(beatNanos > 0)
                 .build());
         sentNanos = System.nanoTime();
-        metrics.readBytes.inc(bytes(batches));
-        metrics.readRecords.inc(
-                batches.stream().mapToLong(batch -> batch.getBatch().getCount()).sum());
+        metrics.readBytes.inc(page.bytes());
+        metrics.readRecords.inc(page.recordsFrom(0));
+        // Virtual threads are not preempted, and a fast reader would keep appends from its carrier.
+        Thread.yield();
         return !client.isCancelled();
-    }
-
-    private static long endOf(List<StoredBatch> batches) {
-        StoredBatch last = batches.getLast();
-        return last.getBaseOffset() + last.getBatch().getCount();
-    }
-
-    private static long bytes(List<StoredBatch> batches) {
-        long bytes = 0;
-        for (StoredBatch batch : batches) {
-            bytes += batch.getBatch().getRecords().size();
-        }
-        return bytes;
     }
 }

@@ -33,11 +33,13 @@ public final class RpcServer implements AutoCloseable {
 
     private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics) {
         Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
-        this.logService = new LogService(logs, config, errors, metrics);
+        Quotas quotas = new Quotas(config.quota(), metrics);
+        this.logService = new LogService(logs, config, errors, quotas, metrics);
         this.server = NettyServerBuilder.forAddress(
                         new InetSocketAddress(config.bindHost(), config.ports().client()))
                 .executor(handlers)
                 .addService(logService)
+                .intercept(quotas)
                 .addService(new ClusterService(logs))
                 .addService(health.getHealthService())
                 .addService(ProtoReflectionServiceV1.newInstance())

@@ -15,46 +15,60 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.Result;
 import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
 /** Handles calls that append to several logs at once, that move or lease cursors, and that open producers. The methods block. Thread-safe. */
 final class Transactions {
     private static final int MOST_OWNER_BYTES = 255;
+    private static final int MOST_PARTS = 4096;
+    private static final int MOVE_BYTES = 34;
 
     private final NodeLogs logs;
     private final Appends appends;
+    private final LogLookup lookup;
     private final BoundedWait wait;
     private final int entryBytes;
     private final InstantSource clock = InstantSource.system();
 
-    Transactions(NodeLogs logs, Appends appends, BoundedWait wait, NodeConfig.Limits limits) {
+    Transactions(NodeLogs logs, Appends appends, LogLookup lookup, BoundedWait wait, NodeConfig.Limits limits) {
         this.logs = logs;
         this.appends = appends;
+        this.lookup = lookup;
         this.wait = wait;
         this.entryBytes = limits.entryBytes();
     }
 
     AppendAllResponse appendAll(AppendAllRequest request) throws RequestException, ExecutionException {
         logs.requireLeader();
-        if (request.getAppendsCount() == 0 && request.getMovesCount() == 0) {
-            throw RequestException.invalid("nothing to append and no cursor to move");
+        int parts = request.getAppendsCount() + request.getMovesCount();
+        if (parts == 0 || parts > MOST_PARTS) {
+            throw RequestException.invalid(
+                    "the call has " + parts + " batches and moves of cursors; expected 1 to " + MOST_PARTS);
         }
-        List<AppendItem> items = new ArrayList<>();
-        long bytes = 0;
+        Set<String> names = new HashSet<>();
+        long bytes = request.getMovesList().stream()
+                .mapToLong(move -> MOVE_BYTES + move.getCursor().length())
+                .sum();
         for (AppendRequest append : request.getAppendsList()) {
             if (append.hasProducer() != request.getAppends(0).hasProducer()) {
                 throw RequestException.invalid("some appends have a producer and others have none; a retry would append"
                         + " the latter again");
             }
-            AppendItem item = appends.batchOf(append);
-            bytes += item.bytes().remaining() + Command.ITEM_OVERHEAD_BYTES + Command.CONDITION_BYTES;
-            items.add(item);
+            RequestException.checkName(append.getLog());
+            if (!names.add(append.getLog())) {
+                throw RequestException.invalid(
+                        "log '" + append.getLog() + "' occurs twice; put all its records into one batch");
+            }
+            bytes += append.getBatch().getRecords().size() + Command.ITEM_OVERHEAD_BYTES + Command.CONDITION_BYTES;
         }
         if (bytes > entryBytes) {
             throw RequestException.of(
@@ -65,63 +79,48 @@ final class Transactions {
         List<Command.CursorMove> moves = new ArrayList<>();
         for (CursorMove move : request.getMovesList()) {
             moves.add(new Command.CursorMove(
-                    find(move.getLog(), Command.ANY_LOG).id(),
-                    move.getCursor(),
+                    lookup.atLeader(move.getLog(), Command.ANY_LOG).id(),
+                    cursor(move.getCursor()),
                     move.hasExpectedOffset() ? offset(move.getExpectedOffset()) : Command.ANY_OFFSET,
                     offset(move.getOffset()),
                     epoch(move.getLeaseEpoch())));
         }
+        List<AppendItem> items = appends.admit(request.getAppendsList());
+        var result = (Result.Appends) wait.forChange(logs.apply(new Command.Transaction(clock.millis(), items, moves)));
         AppendAllResponse.Builder response = AppendAllResponse.newBuilder();
-        for (Result.AppendOutcome outcome : outcomes(new Command.Transaction(clock.millis(), items, moves))) {
-            response.addAppends(Outcomes.response(outcome));
-        }
-        return response.build();
-    }
-
-    /** Returns the outcomes. If the appends were refused, the first one that is a reason for that comes first. */
-    private List<Result.AppendOutcome> outcomes(Command.Transaction transaction)
-            throws RequestException, ExecutionException {
-        return switch (wait.forChange(logs.apply(transaction))) {
-            case Result.Appends(List<Result.AppendOutcome> outcomes) -> {
-                Optional<Result.Rejection> why = outcomes.stream()
-                        .filter(Result.NotAppended.class::isInstance)
-                        .map(outcome -> ((Result.NotAppended) outcome).rejection())
-                        .filter(rejection -> rejection.reason() != Result.Reason.ABORTED)
-                        .findFirst();
-                if (why.isPresent()) {
-                    throw Outcomes.rejected(why.get());
-                }
-                yield outcomes;
+        for (int i = 0; i < items.size(); i++) {
+            Result.AppendOutcome outcome = result.outcomes().get(i);
+            // If a batch was aborted, another one has the reason, which is thrown here.
+            if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
+                    && why.reason() == Result.Reason.ABORTED)) {
+                response.addAppends(Outcomes.response(outcome, items.get(i).logId(), logs));
             }
-            case Result.Rejected(Result.Rejection rejection) -> throw Outcomes.rejected(rejection);
-            case Result.Done _, Result.Leased _, Result.Opened _ ->
-                throw new IllegalStateException("a transaction returned the result of another command");
-        };
+        }
+        request.getAppendsList().forEach(appends::count);
+        return response.build();
     }
 
     /** Moves a cursor on its own. */
     io.walnut.protocol.v1.LogInfo commit(CommitCursorRequest request) throws RequestException, ExecutionException {
-        logs.requireLeader();
-        LogInfo log = find(request.getLog(), request.getLogId());
+        LogInfo log = lookup.atLeader(request.getLog(), request.getLogId());
         boolean conditional = request.hasExpectedOffset() || request.getLeaseEpoch() != Command.NO_EPOCH;
-        if (request.getRemove() || (!conditional && logs.stateVersion() < LogIndex.VERSION)) {
-            long offset = request.getRemove() ? Command.NO_CURSOR : offset(request.getOffset());
+        long offset = request.getRemove() ? Command.NO_CURSOR : offset(request.getOffset());
+        if (!conditional && logs.stateVersion() < LogIndex.VERSION) {
             return Outcomes.protocol(wait.forChange(
-                    logs.change(new Command.CommitCursor(log.name(), log.id(), request.getCursor(), offset))));
+                    logs.change(new Command.CommitCursor(log.name(), log.id(), cursor(request.getCursor()), offset))));
         }
         Command.CursorMove move = new Command.CursorMove(
                 log.id(),
-                request.getCursor(),
+                cursor(request.getCursor()),
                 request.hasExpectedOffset() ? offset(request.getExpectedOffset()) : Command.ANY_OFFSET,
-                offset(request.getOffset()),
+                offset,
                 epoch(request.getLeaseEpoch()));
-        var _ = outcomes(new Command.Transaction(clock.millis(), List.of(), List.of(move)));
-        return Outcomes.protocol(find(log.name(), log.id()));
+        Result _ = wait.forChange(logs.apply(new Command.Transaction(clock.millis(), List.of(), List.of(move))));
+        return Outcomes.protocol(logs.find(log.name()).orElse(log));
     }
 
     LeaseCursorResponse lease(LeaseCursorRequest request) throws RequestException, ExecutionException {
-        logs.requireLeader();
-        LogInfo log = find(request.getLog(), request.getLogId());
+        LogInfo log = lookup.atLeader(request.getLog(), request.getLogId());
         int ownerBytes = request.getOwner().getBytes(StandardCharsets.UTF_8).length;
         if (ownerBytes == 0 || ownerBytes > MOST_OWNER_BYTES || request.getDurationMs() < 0) {
             throw RequestException.invalid("the owner has " + ownerBytes + " bytes, and the lease takes "
@@ -131,21 +130,16 @@ final class Transactions {
         Command.Lease lease = new Command.Lease(
                 clock.millis(),
                 log.id(),
-                request.getCursor(),
+                cursor(request.getCursor()),
                 request.getOwner(),
                 request.getDurationMs(),
                 epoch(request.getEpoch()));
-        return switch (wait.forChange(logs.apply(lease))) {
-            case Result.Leased(long epoch, long expiresMs, long offset) ->
-                LeaseCursorResponse.newBuilder()
-                        .setEpoch(epoch)
-                        .setExpiresMs(expiresMs)
-                        .setOffset(offset)
-                        .build();
-            case Result.Rejected(Result.Rejection rejection) -> throw Outcomes.rejected(rejection);
-            case Result.Done _, Result.Appends _, Result.Opened _ ->
-                throw new IllegalStateException("a lease returned the result of another command");
-        };
+        var leased = (Result.Leased) wait.forChange(logs.apply(lease));
+        return LeaseCursorResponse.newBuilder()
+                .setEpoch(leased.epoch())
+                .setExpiresMs(leased.expiresMs())
+                .setOffset(leased.offset())
+                .build();
     }
 
     OpenProducerResponse open(OpenProducerRequest request) throws RequestException, ExecutionException {
@@ -154,25 +148,22 @@ final class Transactions {
             throw RequestException.invalid("producer_id must not be 0");
         }
         Command open = new Command.OpenProducer(
-                find(request.getLog(), request.getLogId()).id(), request.getProducerId(), request.getRemove());
-        return switch (wait.forChange(logs.apply(open))) {
-            case Result.Opened(int epoch, long appended) ->
-                OpenProducerResponse.newBuilder()
-                        .setEpoch(epoch)
-                        .setAppended(appended)
-                        .build();
-            case Result.Rejected(Result.Rejection rejection) -> throw Outcomes.rejected(rejection);
-            case Result.Done _, Result.Appends _, Result.Leased _ ->
-                throw new IllegalStateException("an open producer returned the result of another command");
-        };
+                lookup.atLeader(request.getLog(), request.getLogId()).id(),
+                request.getProducerId(),
+                request.getRemove());
+        var opened = (Result.Opened) wait.forChange(logs.apply(open));
+        return OpenProducerResponse.newBuilder()
+                .setEpoch(opened.epoch())
+                .setAppended(opened.appended())
+                .build();
     }
 
-    /** Returns a log as the leader knows it, which is up to date. */
-    private LogInfo find(String name, long id) throws RequestException {
-        RequestException.checkName(name);
-        return logs.find(name)
-                .filter(log -> id == Command.ANY_LOG || log.id() == id)
-                .orElseThrow(() -> RequestException.notFound(name));
+    private static String cursor(String name) throws RequestException {
+        Optional<String> problem = LogName.problem(name);
+        if (problem.isPresent()) {
+            throw RequestException.invalid(problem.get().replaceFirst("^log", "cursor"));
+        }
+        return name;
     }
 
     private static long offset(long offset) throws RequestException {

@@ -13,6 +13,7 @@ import io.walnut.protocol.v1.Header;
 import io.walnut.protocol.v1.ProducerStamp;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.wal.logs.LogPolicy;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,7 +23,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class BatchCheckTest {
     private static final EncodedBatch GOOD = Batches.of("a", "b");
 
-    private final BatchCheck check = new BatchCheck(new NodeConfig.Limits(1000, 3000, 4000, 10_000));
+    private final BatchCheck check = new BatchCheck(new NodeConfig.Limits(1000, 3000, 4000, 10_000), LogPolicy.NONE);
 
     @Test
     void goodBatchPasses() {

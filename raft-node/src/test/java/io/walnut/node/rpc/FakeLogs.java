@@ -2,6 +2,8 @@ package io.walnut.node.rpc;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.append.AppendBatcher;
+import io.walnut.node.logs.Page;
+import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.Durability;
@@ -15,9 +17,11 @@ import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -154,19 +158,29 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
-    public synchronized List<StoredBatch> read(LogInfo log, long fromOffset, long maxRecords, long maxBytes) {
-        List<StoredBatch> found = new ArrayList<>();
+    public synchronized Page read(LogInfo log, Pages.Query query) {
+        long fromOffset = query.fromOffset();
+        long maxRecords = Math.min(query.maxRecords(), query.toOffset() - fromOffset);
+        long next = fromOffset;
+        List<Page.Run> found = new ArrayList<>();
         long bytes = 0;
         for (StoredBatch batch : batches.getOrDefault(log.id(), List.of())) {
             long end = batch.getBaseOffset() + batch.getBatch().getCount();
             boolean wanted = end > fromOffset
                     && (maxRecords > Long.MAX_VALUE - fromOffset || batch.getBaseOffset() < fromOffset + maxRecords);
-            if (wanted && (found.isEmpty() || bytes < maxBytes)) {
-                found.add(batch);
+            if (wanted && (found.isEmpty() || bytes < query.maxBytes())) {
+                EncodedBatch encoded = batch.getBatch();
+                found.add(new Page.Run(
+                        batch.getBaseOffset(),
+                        encoded.getCount(),
+                        batch.getTimestampMs(),
+                        encoded.getRecords().asReadOnlyByteBuffer(),
+                        encoded.getCrc32C()));
+                next = end;
                 bytes += batch.getBatch().getRecords().size();
             }
         }
-        return found;
+        return new Page(found, OffsetRanges.NONE, next);
     }
 
     @Override
@@ -188,7 +202,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
             synchronized (this) {
                 logs.remove(name);
             }
-            Created _ = create(name, LogSettings.KEEP_ALL, false).join();
+            Created _ = create(name, Map.of(), false).join();
         }
         return CompletableFuture.completedFuture(null);
     }
@@ -211,7 +225,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<Created> create(String name, LogSettings settings, boolean ifAbsent) {
+    public CompletableFuture<Created> create(String name, Map<LogPolicy.Setting, Long> settings, boolean ifAbsent) {
         LogInfo existing;
         synchronized (this) {
             existing = logs.get(name);
@@ -304,5 +318,30 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     @Override
     public void close() {
         batcher.close();
+    }
+
+    @Override
+    public long writerEpoch(long logId) {
+        return 0;
+    }
+
+    @Override
+    public LogPolicy policy(long logId) {
+        return LogPolicy.NONE;
+    }
+
+    @Override
+    public long compactedRecords(long logId) {
+        return 0;
+    }
+
+    @Override
+    public CompletableFuture<?> compact(long logId) {
+        throw new IllegalArgumentException("not here");
+    }
+
+    @Override
+    public synchronized long appliedIndex() {
+        return applied;
     }
 }

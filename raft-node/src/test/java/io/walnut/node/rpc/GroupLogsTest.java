@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.FreePorts;
+import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
@@ -15,7 +16,6 @@ import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -69,13 +69,13 @@ class GroupLogsTest {
 
     @AfterEach
     void stop() throws Exception {
-        logs.batcher().close();
+        logs.close();
         group.close();
     }
 
     /** A log of three batches of one record. */
     private LogInfo threeRecords() {
-        LogInfo log = logs.create("log", LogSettings.KEEP_ALL, false).join().log();
+        LogInfo log = logs.create("log", Map.of(), false).join().log();
         for (String value : List.of("a", "b", "c")) {
             EncodedBatch batch = Batches.of(value);
             AppendItem item = new AppendItem(
@@ -90,7 +90,8 @@ class GroupLogsTest {
 
     private ErrorDetail failureOfRead(LogInfo log, long offset) {
         RequestException failure = catchThrowableOfType(
-                RequestException.class, () -> logs.read(log, offset, Long.MAX_VALUE, Long.MAX_VALUE));
+                RequestException.class,
+                () -> logs.read(log, new Pages.Query(offset, log.endOffset(), Long.MAX_VALUE, Long.MAX_VALUE, null)));
         return Objects.requireNonNull(failure).detail();
     }
 

@@ -1,10 +1,12 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  chunk   base offset | base LSN | base timestamp | bytes of all earlier batches | batch ...
  *  batch   count | LSN - previous LSN | slot | timestamp - previous timestamp | bytes
+ *  gap     0 | number of offsets                    in front of a batch, where a compaction has removed whole batches
  * </pre>
  *
  * {@link LogState} extends this class instead of having a field of this type, which saves one object for each of perhaps a
@@ -50,25 +53,37 @@ abstract class BatchIndex {
 
     /** Sets the bounds of a log that is loaded from an image, after its batches were added. */
     final void restore(long start, long end, long lastAppendMs) {
+        if (end != endOffset) {
+            closeChunk(); // the last batch is gone, so the next one cannot be stored as a difference to it
+        }
         startOffset = start;
         endOffset = end;
         lastTimestampMs = lastAppendMs;
     }
 
-    /** Adds the next batch. It must start where the last one ends, and its LSN and time must not be lower. */
+    private void closeChunk() {
+        if (newestBytes == 0) {
+            return;
+        }
+        if (chunkCount == chunks.length) {
+            chunks = Arrays.copyOf(chunks, Math.max(4, chunkCount * 2));
+        }
+        chunks[chunkCount++] = Arrays.copyOf(newest, newestBytes);
+        newestBytes = 0;
+    }
+
+    /** Adds the next batch. It must not start before the end of the last one, and its LSN and time must not be lower. */
     final void add(BatchLocation batch) {
         if (newestBytes >= CHUNK_BYTES) {
-            if (chunkCount == chunks.length) {
-                chunks = Arrays.copyOf(chunks, Math.max(4, chunkCount * 2));
-            }
-            chunks[chunkCount++] = Arrays.copyOf(newest, newestBytes);
-            newestBytes = 0;
+            closeChunk();
         }
         long before = newestBytes > 0 || chunkCount == 0 ? 0 : bytesThrough(chunks[chunkCount - 1]);
         boolean first = newestBytes == 0;
         long lsnDelta = first ? 0 : batch.lsn() - lastLsn;
         long timeDelta = first ? 0 : batch.timestampMs() - lastTimestampMs;
+        long gap = first ? 0 : batch.baseOffset() - endOffset;
         int needed = newestBytes
+                + (gap == 0 ? 0 : 1 + Varint.size(gap))
                 + Varint.size(batch.count())
                 + Varint.size(lsnDelta)
                 + Varint.size(batch.slot())
@@ -87,6 +102,9 @@ abstract class BatchIndex {
             at = Varint.put(newest, at, batch.lsn());
             at = Varint.put(newest, at, batch.timestampMs());
             at = Varint.put(newest, at, before);
+        }
+        if (gap > 0) {
+            at = Varint.put(newest, Varint.put(newest, at, 0), gap);
         }
         at = Varint.put(newest, at, batch.count());
         at = Varint.put(newest, at, lsnDelta);
@@ -134,6 +152,10 @@ abstract class BatchIndex {
                 return false;
             }
             count = (int) values.next();
+            if (count == 0) {
+                nextOffset += values.next();
+                count = (int) values.next();
+            }
             lsn += values.next();
             slot = (int) values.next();
             timestampMs += values.next();
@@ -269,7 +291,7 @@ abstract class BatchIndex {
      * batch.
      */
     final long offsetKeeping(long maxBytes) {
-        if (startOffset == endOffset) {
+        if (allChunks() == 0) {
             return endOffset;
         }
         long end = totalBytes();
@@ -283,10 +305,7 @@ abstract class BatchIndex {
     final void dropBefore(long offset) {
         startOffset = offset;
         if (startOffset == endOffset) {
-            chunks = NO_CHUNKS;
-            chunkCount = 0;
-            newest = EMPTY;
-            newestBytes = 0;
+            clear();
             return;
         }
         int dead = chunkOf(walk -> walk.nextOffset > offset);
@@ -294,6 +313,44 @@ abstract class BatchIndex {
             chunks = Arrays.copyOfRange(chunks, dead, Math.max(dead, chunkCount));
             chunkCount = chunks.length;
         }
+    }
+
+    private void clear() {
+        chunks = NO_CHUNKS;
+        chunkCount = 0;
+        newest = EMPTY;
+        newestBytes = 0;
+    }
+
+    /** Removes the batches that have no record outside these ranges. */
+    final void dropAll(OffsetRanges removed) {
+        long end = endOffset;
+        long lastAppendMs = lastTimestampMs;
+        List<Walk> old = IntStream.range(0, allChunks()).mapToObj(this::walk).toList();
+        clear();
+        for (Walk walk : old) {
+            while (walk.next()) {
+                if (removed.skip(Math.max(startOffset, walk.nextOffset - walk.count)) < walk.nextOffset) {
+                    add(walk.batch());
+                }
+            }
+        }
+        restore(startOffset, end, lastAppendMs);
+    }
+
+    /** Returns whether each offset of the log is in a batch or in these ranges, and no batch lies beyond the end. */
+    final boolean hasAllBut(OffsetRanges removed) {
+        long next = startOffset;
+        for (int i = 0; i < allChunks(); i++) {
+            Walk walk = walk(i);
+            while (walk.next()) {
+                if (removed.skip(next) < walk.nextOffset - walk.count) {
+                    return false;
+                }
+                next = walk.nextOffset;
+            }
+        }
+        return removed.skip(next) == endOffset;
     }
 
     /** Returns the LSN of the first batch that is not completely trimmed, or {@link LogState#NEEDS_NONE}. */

@@ -1,7 +1,10 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 
 /** A change of the named logs, stored in a WAL record. {@link CommandCodec} describes the encoding. */
 public sealed interface Command {
@@ -105,6 +108,19 @@ public sealed interface Command {
             this(logId, producerId, producerEpoch, sequence, count, crc32c, bytes, ANY_OFFSET, NO_EPOCH);
         }
 
+        /**
+         * Returns the value of {@code expectedOffset} that accepts any offset, but refuses an unknown producer if the log has
+         * forgotten one that appended at {@code offset} or later. Needs version 2 of the state.
+         */
+        public static long producerBeganAt(long offset) {
+            return ANY_OFFSET - 1 - Math.min(offset, Long.MAX_VALUE - 1);
+        }
+
+        /** Returns the offset that was passed to {@link #producerBeganAt}, or {@link Long#MAX_VALUE}. */
+        long beganAt() {
+            return expectedOffset < ANY_OFFSET ? ANY_OFFSET - 1 - expectedOffset : Long.MAX_VALUE;
+        }
+
         boolean hasConditions() {
             return expectedOffset != ANY_OFFSET || writerEpoch != NO_EPOCH;
         }
@@ -120,7 +136,7 @@ public sealed interface Command {
      * Moves a cursor as a part of a {@link Transaction}.
      *
      * @param expectedOffset where the cursor must be, or {@link #ANY_OFFSET}. One that does not exist is at 0
-     * @param offset where it will be
+     * @param offset where it will be, or {@link #NO_CURSOR} to remove it
      * @param leaseEpoch epoch of the mover's lease, or {@link #NO_EPOCH} if it has none
      */
     record CursorMove(long logId, String cursor, long expectedOffset, long offset, long leaseEpoch) {}
@@ -150,9 +166,34 @@ public sealed interface Command {
      * Begins the next epoch of a producer, so that nothing of an earlier one can arrive any more. The log never forgets a producer
      * that was opened, until it is removed.
      *
-     * @param remove whether to forget it instead
+     * @param remove whether the log may forget it from now on, like any other producer
      */
     record OpenProducer(long logId, long producerId, boolean remove) implements Command {}
+
+    /**
+     * Changes some settings of a log, and keeps the others.
+     *
+     * @param create whether to create the log with them; {@code logId} is then ignored
+     */
+    record Configure(long timestampMs, String name, long logId, boolean create, Map<Setting, Long> changes)
+            implements Command {
+        public Configure {
+            changes = Map.copyOf(changes);
+        }
+    }
+
+    /**
+     * Trims and seals logs as their settings require at a time. What is due is decided when the command is applied, so appends and
+     * changes of settings that came first are respected.
+     */
+    record Expire(long timestampMs, List<Long> logIds) implements Command {
+        public Expire {
+            logIds = List.copyOf(logIds);
+        }
+    }
+
+    /** Removes records from a log that is compacted by key. The creator of the command has read and chosen them. */
+    record Compact(long logId, Compaction compaction) implements Command {}
 
     /** The only version of the encoding so far. */
     int VERSION = 1;
@@ -162,6 +203,14 @@ public sealed interface Command {
 
     /** What each item of a command takes in addition if one of them has conditions. */
     int CONDITION_BYTES = 8 + 8;
+
+    /** Returns the version that the state must have for this command. */
+    default int stateVersion() {
+        return switch (this) {
+            case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
+            case Transaction _, Lease _, OpenProducer _, Configure _, Expire _, Compact _ -> 2;
+        };
+    }
 
     /**
      * Encodes the command into a new buffer, ready to be read.
@@ -174,6 +223,6 @@ public sealed interface Command {
 
     /** Decodes a command. The batches of an append are views of {@code source}. */
     static Command decode(ByteBuffer source) throws MalformedException {
-        return CommandCodec.decode(source);
+        return CommandDecoder.decode(source);
     }
 }

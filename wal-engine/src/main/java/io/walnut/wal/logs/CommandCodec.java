@@ -4,9 +4,12 @@ import io.walnut.wal.logs.Command.Alter;
 import io.walnut.wal.logs.Command.Append;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.Command.CommitCursor;
+import io.walnut.wal.logs.Command.Compact;
+import io.walnut.wal.logs.Command.Configure;
 import io.walnut.wal.logs.Command.Create;
 import io.walnut.wal.logs.Command.CursorMove;
 import io.walnut.wal.logs.Command.Delete;
+import io.walnut.wal.logs.Command.Expire;
 import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
@@ -14,10 +17,14 @@ import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
 import io.walnut.wal.logs.Command.Upgrade;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * The encoding of commands. Little endian:
@@ -35,8 +42,11 @@ import java.util.List;
  *  commit cursor  | 1 | 10 | log id u64 | offset i64 | name | cursor name |
  *  upgrade        | 1 | 11 | version i64 |
  *  transaction    | 1 | 12 | timestamp i64 | items u32 | condition item ... | moves u32 | move ... |
- *  open producer  | 1 | 14 | log id u64 | producer id u64 | remove u8 |
  *  lease          | 1 | 13 | timestamp i64 | log id u64 | duration ms i64 | epoch i64 | cursor name | owner |
+ *  open producer  | 1 | 14 | log id u64 | producer id u64 | remove u8 |
+ *  configure      | 1 | 15 | timestamp i64 | log id u64 | create u8 | changes u8 | (setting u8 | value i64) ... | name |
+ *  expire         | 1 | 16 | timestamp i64 | logs u32 | log id u64 ... |
+ *  compact        | 1 | 17 | log id u64 | ranges u32 | (from i64 | to i64) ... | clean offset i64 | timestamp i64 | expires i64 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -49,7 +59,7 @@ import java.util.List;
  */
 final class CommandCodec {
     private static final int SETTINGS_BYTES = 4 * 8;
-    private static final int MOVE_BYTES = 4 * 8 + 2;
+    static final int MOVE_BYTES = 4 * 8 + 2;
 
     private CommandCodec() {}
 
@@ -93,6 +103,15 @@ final class CommandCodec {
                 yield target.flip();
             }
             case Append append -> append(append);
+            case Configure configure -> configure(configure);
+            case Expire(long timestampMs, List<Long> logIds) -> {
+                ByteBuffer target = allocate(16, 8 + 4 + 8 * logIds.size())
+                        .putLong(timestampMs)
+                        .putInt(logIds.size());
+                logIds.forEach(target::putLong);
+                yield target.flip();
+            }
+            case Compact(long logId, Compaction compaction) -> compact(logId, compaction);
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
             case Transaction transaction -> transaction(transaction);
             case OpenProducer(long logId, long producerId, boolean remove) ->
@@ -126,6 +145,29 @@ final class CommandCodec {
         fields.putTo(target);
         Bytes.putString(target, text);
         return target.flip();
+    }
+
+    private static ByteBuffer configure(Configure configure) {
+        Map<Setting, Long> changes = new TreeMap<>(configure.changes());
+        return named(15, 8 + 8 + 1 + 1 + (1 + 8) * changes.size(), configure.name(), target -> {
+            target.putLong(configure.timestampMs()).putLong(configure.logId());
+            target.put((byte) (configure.create() ? 1 : 0)).put((byte) changes.size());
+            changes.forEach(
+                    (setting, value) -> target.put((byte) setting.number).putLong(value));
+        });
+    }
+
+    private static ByteBuffer compact(long logId, Compaction compaction) {
+        OffsetRanges removed = compaction.removed();
+        ByteBuffer target =
+                allocate(17, 8 + 4 + 16 * removed.size() + 3 * 8).putLong(logId).putInt(removed.size());
+        for (int i = 0; i < removed.size(); i++) {
+            target.putLong(removed.from(i)).putLong(removed.to(i));
+        }
+        return target.putLong(compaction.cleanOffset())
+                .putLong(compaction.timestampMs())
+                .putLong(compaction.expiresMs())
+                .flip();
     }
 
     private static ByteBuffer append(Append append) {
@@ -200,139 +242,5 @@ final class CommandCodec {
                 .putLong(settings.maxRecords())
                 .putLong(settings.maxBytes())
                 .putLong(settings.idleSealMs());
-    }
-
-    static Command decode(ByteBuffer source) throws MalformedException {
-        return Bytes.decode("command", source, CommandCodec::decode);
-    }
-
-    private static Command decode(Bytes bytes) throws MalformedException {
-        int version = bytes.u8();
-        int kind = bytes.u8();
-        if (version != Command.VERSION) {
-            throw new MalformedException("command: version " + version + ", this program supports " + Command.VERSION);
-        }
-        long first = bytes.i64(); // a timestamp or the id of a log
-        return switch (kind) {
-            case 1 -> new Create(first, bytes.string());
-            case 2 -> new Seal(bytes.string(), first);
-            case 3 -> {
-                long beforeOffset = bytes.i64();
-                yield new Trim(bytes.string(), first, beforeOffset);
-            }
-            case 4 -> new Delete(bytes.string(), first);
-            case 5 -> new Append(first, items(bytes, false, 1), false);
-            case 6 -> {
-                LogSettings settings = settings(bytes);
-                yield new Create(first, bytes.string(), settings);
-            }
-            case 7 -> {
-                boolean allOrNone = flag(bytes);
-                yield new Append(first, items(bytes, true, 1), allOrNone);
-            }
-            case 8 -> {
-                LogSettings settings = settings(bytes);
-                yield new Alter(bytes.string(), first, settings);
-            }
-            case 9 -> {
-                long epoch = bytes.i64();
-                if (epoch < 1) {
-                    throw new MalformedException("fence command: writer epoch " + epoch + ", expected 1 or more");
-                }
-                yield new Fence(bytes.string(), first, epoch);
-            }
-            case 10 -> {
-                long offset = bytes.i64();
-                String name = bytes.string();
-                yield new CommitCursor(name, first, bytes.string(), offset);
-            }
-            case 11 -> new Upgrade(first);
-            case 12 -> new Transaction(first, items(bytes, true, 0), moves(bytes));
-            case 13 -> {
-                long logId = bytes.i64();
-                long durationMs = bytes.i64();
-                long epoch = bytes.i64();
-                if (durationMs < 0 || epoch < Command.NO_EPOCH) {
-                    throw new MalformedException("lease command: duration " + durationMs + " ms, epoch " + epoch);
-                }
-                yield new Lease(first, logId, bytes.string(), bytes.string(), durationMs, epoch);
-            }
-            case 14 -> {
-                long producerId = bytes.i64();
-                if (producerId == 0) {
-                    throw new MalformedException("open producer command: producer id 0");
-                }
-                yield new OpenProducer(first, producerId, flag(bytes));
-            }
-            default -> throw new MalformedException("command: kind " + kind + " is unknown");
-        };
-    }
-
-    private static boolean flag(Bytes bytes) throws MalformedException {
-        int flag = bytes.u8();
-        if (flag > 1) {
-            throw new MalformedException("command: a flag is " + flag + ", expected 0 or 1");
-        }
-        return flag == 1;
-    }
-
-    private static LogSettings settings(Bytes bytes) throws MalformedException {
-        try {
-            return new LogSettings(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
-        } catch (IllegalArgumentException e) {
-            throw new MalformedException("command: " + e.getMessage());
-        }
-    }
-
-    private static List<CursorMove> moves(Bytes bytes) throws MalformedException {
-        int count = bytes.i32();
-        if (count < 0 || count > bytes.remaining() / MOVE_BYTES) {
-            throw new MalformedException("transaction: " + count + " moves in " + bytes.remaining() + " bytes");
-        }
-        var moves = new ArrayList<CursorMove>(count);
-        for (int i = 0; i < count; i++) {
-            long logId = bytes.i64();
-            long expected = bytes.i64();
-            long offset = bytes.i64();
-            long epoch = bytes.i64();
-            var move = new CursorMove(logId, bytes.string(), expected, offset, epoch);
-            if (expected < Command.ANY_OFFSET || offset < 0 || epoch < Command.NO_EPOCH) {
-                throw new MalformedException("transaction: " + move);
-            }
-            moves.add(move);
-        }
-        return moves;
-    }
-
-    private static List<AppendItem> items(Bytes bytes, boolean conditions, int least) throws MalformedException {
-        int count = bytes.i32();
-        int overhead = Command.ITEM_OVERHEAD_BYTES + (conditions ? Command.CONDITION_BYTES : 0);
-        if (count < least || count > bytes.remaining() / overhead) {
-            throw new MalformedException("append command: " + count + " items in " + bytes.remaining() + " bytes");
-        }
-        var items = new ArrayList<AppendItem>(count);
-        for (int i = 0; i < count; i++) {
-            long expectedOffset = conditions ? bytes.i64() : Command.ANY_OFFSET;
-            long writerEpoch = conditions ? bytes.i64() : Command.NO_EPOCH;
-            var item = new AppendItem(
-                    bytes.i64(),
-                    bytes.i64(),
-                    bytes.i32(),
-                    bytes.i64(),
-                    bytes.i32(),
-                    bytes.i32(),
-                    bytes.view(),
-                    expectedOffset,
-                    writerEpoch);
-            if (item.count() < 1
-                    || item.sequence() < 0
-                    || expectedOffset < Command.ANY_OFFSET
-                    || writerEpoch < Command.NO_EPOCH) {
-                throw new MalformedException("append item: count " + item.count() + ", sequence " + item.sequence()
-                        + ", expected offset " + expectedOffset + ", writer epoch " + writerEpoch);
-            }
-            items.add(item);
-        }
-        return items;
     }
 }

@@ -3,8 +3,10 @@ package io.walnut.wal.logs;
 import io.walnut.wal.logs.Command.CursorMove;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Result.Reason;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -21,9 +23,10 @@ final class CursorCommands {
     @Nullable
     Result move(List<CursorMove> moves, long timestampMs) {
         var seen = new HashSet<String>();
+        var added = new HashMap<Long, Integer>();
         for (CursorMove move : moves) {
             Result refused = seen.add(move.logId() + "/" + move.cursor())
-                    ? refuse(move, moves.size() - 1, timestampMs)
+                    ? refuse(move, added, timestampMs)
                     : LogIndex.rejected(Reason.MALFORMED, "cursor '" + move.cursor() + "' occurs twice");
             if (refused != null) {
                 return refused;
@@ -38,8 +41,12 @@ final class CursorCommands {
         return null;
     }
 
-    private @Nullable Result refuse(CursorMove move, int others, long timestampMs) {
+    private @Nullable Result refuse(CursorMove move, Map<Long, Integer> added, long timestampMs) {
         LogState log = byId.get(move.logId());
+        boolean adds = log != null
+                && move.offset() != Command.NO_CURSOR
+                && !log.withCursors(cursors -> cursors.all().containsKey(move.cursor()));
+        int others = (adds ? added.merge(move.logId(), 1, Integer::sum) : 0) - 1;
         Result refused = refuse(move.logId(), log, move.cursor(), others);
         if (refused != null || log == null) {
             return refused;
@@ -66,7 +73,8 @@ final class CursorCommands {
     static Result tooMany(LogState log) {
         return LogIndex.rejected(
                 Reason.TOO_MANY_CURSORS,
-                "log '" + log.name() + "' has " + Cursors.MAX + " cursors, which is the maximum",
+                "log '" + log.name() + "' has " + Cursors.MAX
+                        + " cursors, which is the maximum; remove those that are no longer used",
                 log,
                 0);
     }
@@ -78,7 +86,12 @@ final class CursorCommands {
                         refusal.reason(), "log '" + log.name() + "': " + refusal.message(), log, refusal.expected());
     }
 
-    Result lease(Lease lease, long timestampMs) {
+    /**
+     * Leases go by the timestamp of their command, not by the highest one so far. That one stands still after a leader whose clock
+     * was ahead, and no lease would expire.
+     */
+    Result lease(long lsn, Lease lease) {
+        long timestampMs = lease.timestampMs();
         LogState log = byId.get(lease.logId());
         Result refused = refuse(lease.logId(), log, lease.cursor(), 0);
         if (refused == null && log != null) {
@@ -87,7 +100,7 @@ final class CursorCommands {
         if (refused != null || log == null) {
             return Objects.requireNonNull(refused);
         }
-        CursorState cursor = log.withCursors(cursors -> cursors.lease(lease, timestampMs));
+        CursorState cursor = log.withCursors(cursors -> cursors.lease(lsn, lease, timestampMs));
         return new Result.Leased(cursor.leaseEpoch(), cursor.leaseExpiresMs(), cursor.offset());
     }
 }

@@ -6,7 +6,7 @@ package io.walnut.wal.logs;
  * @param offset offset of the next record to read
  * @param movedMs when it was last moved, by the clock of the leader; 0 if that is not known
  * @param owner the owner of its lease; empty if there is none
- * @param leaseEpoch the number of leases so far
+ * @param leaseEpoch the epoch of the last lease
  * @param leaseExpiresMs when the lease ends
  */
 public record CursorState(long offset, long movedMs, String owner, long leaseEpoch, long leaseExpiresMs) {

@@ -47,7 +47,8 @@ final class Cursors {
             return leased(move.cursor(), cursor);
         }
         // An owner whose time is over may go on until somebody else takes the lease.
-        if (move.leaseEpoch() != Command.NO_EPOCH && move.leaseEpoch() != cursor.leaseEpoch()) {
+        if (move.leaseEpoch() != Command.NO_EPOCH
+                && (move.leaseEpoch() != cursor.leaseEpoch() || cursor.owner().isEmpty())) {
             return lost(move.cursor(), move.leaseEpoch(), cursor);
         }
         if (move.expectedOffset() != Command.ANY_OFFSET && move.expectedOffset() != cursor.offset()) {
@@ -60,7 +61,11 @@ final class Cursors {
     }
 
     void move(CursorMove move, long nowMs) {
-        put(move.cursor(), get(move.cursor()).moved(move.offset(), nowMs));
+        if (move.offset() == Command.NO_CURSOR) {
+            remove(move.cursor());
+        } else {
+            put(move.cursor(), get(move.cursor()).moved(move.offset(), nowMs));
+        }
     }
 
     /** Returns why a lease cannot be taken, extended or ended, or null if it can. */
@@ -68,14 +73,18 @@ final class Cursors {
     Refusal check(Lease lease, long nowMs) {
         CursorState cursor = get(lease.cursor());
         if (lease.epoch() != Command.NO_EPOCH) {
-            return lease.epoch() == cursor.leaseEpoch() ? null : lost(lease.cursor(), lease.epoch(), cursor);
+            boolean revives = cursor.owner().isEmpty() && lease.durationMs() > 0;
+            return lease.epoch() == cursor.leaseEpoch() && !revives
+                    ? null
+                    : lost(lease.cursor(), lease.epoch(), cursor);
         }
         return cursor.isLeased(nowMs) && !cursor.owner().equals(lease.owner()) ? leased(lease.cursor(), cursor) : null;
     }
 
-    CursorState lease(Lease lease, long nowMs) {
+    /** The epoch of a new lease is the LSN of its command, which does not repeat even if the cursor or its log is created anew. */
+    CursorState lease(long lsn, Lease lease, long nowMs) {
         CursorState before = get(lease.cursor());
-        long epoch = lease.epoch() == Command.NO_EPOCH ? before.leaseEpoch() + 1 : lease.epoch();
+        long epoch = lease.epoch() == Command.NO_EPOCH ? lsn : lease.epoch();
         long expiresMs = lease.durationMs() > Long.MAX_VALUE - nowMs ? Long.MAX_VALUE : nowMs + lease.durationMs();
         CursorState after = before.leased(lease.durationMs() == 0 ? "" : lease.owner(), epoch, expiresMs);
         put(lease.cursor(), after);
@@ -90,9 +99,11 @@ final class Cursors {
     private static Refusal lost(String name, long epoch, CursorState cursor) {
         return new Refusal(
                 Reason.FENCED,
-                "lease " + epoch + " of cursor '" + name + "' is over: "
-                        + (cursor.owner().isEmpty() ? "nobody" : "'" + cursor.owner() + "'") + " has lease "
-                        + cursor.leaseEpoch(),
+                "lease " + epoch + " of cursor '" + name + "' is over"
+                        + (cursor.owner().isEmpty()
+                                ? ""
+                                : ": '" + cursor.owner() + "' has lease " + cursor.leaseEpoch())
+                        + "; lease the cursor again before you move it",
                 cursor.leaseEpoch());
     }
 }

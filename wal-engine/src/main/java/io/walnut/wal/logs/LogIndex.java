@@ -2,10 +2,12 @@ package io.walnut.wal.logs;
 
 import io.walnut.wal.logs.Command.Alter;
 import io.walnut.wal.logs.Command.Append;
-import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.Command.CommitCursor;
+import io.walnut.wal.logs.Command.Compact;
+import io.walnut.wal.logs.Command.Configure;
 import io.walnut.wal.logs.Command.Create;
 import io.walnut.wal.logs.Command.Delete;
+import io.walnut.wal.logs.Command.Expire;
 import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
@@ -13,24 +15,20 @@ import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
 import io.walnut.wal.logs.Command.Upgrade;
-import io.walnut.wal.logs.Result.AppendOutcome;
-import io.walnut.wal.logs.Result.Appended;
-import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.gaps.Compaction;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands and
@@ -44,11 +42,12 @@ public final class LogIndex {
     private final LogsById byId = new LogsById();
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
+    private final BatchCommands batches = new BatchCommands(byId, needed, cursors);
     private long nextLogId = 1; // used only by the applying thread
     private long lastTimestampMs; // used only by the applying thread
     private volatile int version = 1;
 
-    /** The latest version of the state that this program supports. Version 2 has transactions and leases. */
+    /** The latest version of the state that this program supports. {@link Command#stateVersion} says what needs it. */
     public static final int VERSION = 2;
 
     /**
@@ -56,8 +55,13 @@ public final class LogIndex {
      */
     public Result apply(long lsn, ByteBuffer command) {
         try {
-            return switch (Command.decode(command)) {
-                case Create create -> create(create);
+            Command decoded = Command.decode(command);
+            if (decoded.stateVersion() > version) { // the image could not hold its effects
+                throw new MalformedException("the command needs version " + decoded.stateVersion() + " of the state");
+            }
+            return switch (decoded) {
+                case Create(long timestampMs, String name, LogSettings settings) ->
+                    create(timestampMs, name, log -> log.alter(settings));
                 case Seal(String name, long logId) ->
                     withLog(name, logId, log -> {
                         log.seal();
@@ -74,11 +78,15 @@ public final class LogIndex {
                 case Fence(String name, long logId, long epoch) -> withLog(name, logId, log -> fence(log, epoch));
                 case CommitCursor commit ->
                     withLog(commit.name(), commit.logId(), log -> commit(log, commit.cursor(), commit.offset()));
-                case Append append -> append(lsn, append);
+                case Append append -> batches.append(lsn, append, advanceTime(append.timestampMs()));
                 case Upgrade(long to) -> upgrade(to);
-                case Transaction transaction -> transaction(lsn, transaction);
+                case Transaction transaction ->
+                    batches.transaction(lsn, transaction, advanceTime(transaction.timestampMs()));
                 case OpenProducer open -> open(open);
-                case Lease lease -> cursors.lease(lease, advanceTime(lease.timestampMs()));
+                case Lease lease -> cursors.lease(lsn, lease);
+                case Configure configure -> configure(configure);
+                case Expire expire -> expire(expire);
+                case Compact(long logId, Compaction compaction) -> compact(logId, compaction);
             };
         } catch (MalformedException e) {
             return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
@@ -89,11 +97,14 @@ public final class LogIndex {
         if (to < 1 || to > VERSION) {
             return rejected(Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + VERSION);
         }
-        version = Math.max(version, (int) to);
+        if (to > version) {
+            byId.inOrder().forEachRemaining(log -> log.producers().upgrade(log.endOffset()));
+            version = (int) to;
+        }
         return new Result.Appends(List.of());
     }
 
-    /** Returns the version of the state, which says whether transactions and leases may be used. */
+    /** Returns the version of the state, which says which commands may be used. */
     public int version() {
         return version;
     }
@@ -114,18 +125,55 @@ public final class LogIndex {
                         0);
     }
 
-    private Result create(Create create) {
-        Optional<String> problem = LogName.problem(create.name());
+    private Result create(long timestampMs, String name, Consumer<LogState> setUp) {
+        Optional<String> problem = LogName.problem(name);
         if (problem.isPresent()) {
             return rejected(Reason.INVALID_NAME, problem.get());
         }
-        LogState existing = byName.get(create.name());
+        LogState existing = byName.get(name);
         if (existing != null) {
-            return rejected(Reason.LOG_EXISTS, "log '" + create.name() + "' already exists", existing, 0);
+            return rejected(Reason.LOG_EXISTS, "log '" + name + "' already exists", existing, 0);
         }
-        LogState log = new LogState(nextLogId++, LogsByName.bytes(create.name()), advanceTime(create.timestampMs()));
-        log.alter(create.settings());
+        LogState log = new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
+        setUp.accept(log);
         put(log);
+        return done(log);
+    }
+
+    private Result configure(Configure configure) {
+        if (configure.create()) {
+            return create(configure.timestampMs(), configure.name(), log -> log.configure(configure.changes()));
+        }
+        return withLog(configure.name(), configure.logId(), log -> {
+            log.configure(configure.changes());
+            return done(log);
+        });
+    }
+
+    private Result expire(Expire expire) {
+        for (long logId : expire.logIds()) {
+            LogState log = byId.get(logId);
+            if (log != null) {
+                log.trim(log.dueOffset(expire.timestampMs()));
+                needed.update(log);
+                if (log.dueToBeSealed(expire.timestampMs())) {
+                    log.seal();
+                }
+            }
+        }
+        return new Result.Appends(List.of());
+    }
+
+    private Result compact(long logId, Compaction compaction) {
+        LogState log = byId.get(logId);
+        if (log == null) {
+            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
+        }
+        if (!log.policy().compactByKey()) {
+            return rejected(Reason.MALFORMED, "log '" + log.name() + "' is no longer compacted by key");
+        }
+        log.compact(compaction);
+        needed.update(log);
         return done(log);
     }
 
@@ -174,76 +222,6 @@ public final class LogIndex {
                     Reason.CURSOR_LEASED, "cursor '" + cursor + "' of log '" + log.name() + "' is leased", log, 0);
         }
         return log.commitCursor(cursor, offset) ? done(log) : CursorCommands.tooMany(log);
-    }
-
-    private Result append(long lsn, Append append) {
-        long timestampMs = advanceTime(append.timestampMs());
-        Result refused = append.allOrNone() ? refuseAll(append.items()) : null;
-        return refused != null ? refused : append(lsn, append.items(), timestampMs);
-    }
-
-    private Result transaction(long lsn, Transaction transaction) {
-        long timestampMs = advanceTime(transaction.timestampMs());
-        Result refused = refuseAll(transaction.items());
-        if (refused != null) {
-            return refused;
-        }
-        if (!isRepeated(transaction.items())) {
-            refused = cursors.move(transaction.moves(), timestampMs);
-            if (refused != null) {
-                return refused;
-            }
-        }
-        return append(lsn, transaction.items(), timestampMs);
-    }
-
-    /** Whether the batches were appended before. They were then all appended by the same command. */
-    private boolean isRepeated(List<AppendItem> items) {
-        return !items.isEmpty()
-                && Objects.requireNonNull(byId.get(items.getFirst().logId())).check(items.getFirst())
-                        instanceof Appended;
-    }
-
-    private Result append(long lsn, List<AppendItem> items, long timestampMs) {
-        var outcomes = new ArrayList<AppendOutcome>(items.size());
-        for (int slot = 0; slot < items.size(); slot++) {
-            AppendItem item = items.get(slot);
-            LogState log = byId.get(item.logId());
-            if (log == null) {
-                outcomes.add(noLog(item));
-                continue;
-            }
-            AppendOutcome outcome = log.append(lsn, slot, item, timestampMs);
-            if (outcome instanceof Appended && log.neededLsn == NEEDS_NONE) {
-                needed.update(log);
-            }
-            outcomes.add(outcome);
-        }
-        return new Result.Appends(outcomes);
-    }
-
-    /**
-     * Returns the result of an all-or-none append if one of its items is refused, otherwise null. Duplicates are not refused.
-     */
-    private @Nullable Result refuseAll(List<AppendItem> items) {
-        var outcomes = new ArrayList<AppendOutcome>(items.size());
-        var seen = new HashSet<Long>();
-        boolean refused = false;
-        for (AppendItem item : items) {
-            if (!seen.add(item.logId())) {
-                return rejected(Reason.MALFORMED, "all-or-none append: log id " + item.logId() + " occurs twice");
-            }
-            LogState log = byId.get(item.logId());
-            AppendOutcome known = log == null ? noLog(item) : log.check(item);
-            refused |= known instanceof NotAppended;
-            outcomes.add(known != null || log == null ? known : log.abandoned());
-        }
-        return refused ? new Result.Appends(outcomes) : null;
-    }
-
-    private static NotAppended noLog(AppendItem item) {
-        return new NotAppended(
-                new Rejection(Reason.LOG_NOT_FOUND, "there is no log with the id " + item.logId(), 0, 0, 0));
     }
 
     private long advanceTime(long timestampMs) {
@@ -334,9 +312,44 @@ public final class LogIndex {
         return Optional.ofNullable(byId.get(logId)).map(log -> log.offsetAtTime(timestampMs));
     }
 
+    /** A log, some of its batches and its compacted ranges, all at the same moment. */
+    public record Span(LogInfo log, List<BatchLocation> batches, Compaction compaction) {}
+
+    /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
+    public Optional<Span> span(long logId, long offset, int limit) {
+        return Optional.ofNullable(byId.get(logId)).map(log -> log.span(offset, limit));
+    }
+
+    /** Returns the writer epoch of a log; none if the log does not exist. */
+    public long writerEpoch(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? Command.NO_EPOCH : log.writerEpoch();
+    }
+
+    /** Returns the policy of a log; none if the log does not exist. */
+    public LogPolicy policy(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? LogPolicy.NONE : log.policy();
+    }
+
+    /** Returns the ids of the logs that {@link Expire} would change at a time. Checks every log. */
+    public List<Long> dueToExpire(long nowMs) {
+        return byId.ids(log -> log.dueToExpire(nowMs));
+    }
+
+    /** Returns the ids of the logs that are to be compacted at a time. Checks every log. */
+    public List<Long> dueToBeCompacted(long nowMs) {
+        return byId.ids(log -> log.dueToBeCompacted(nowMs));
+    }
+
     /** Returns the lowest LSN that any log needs for its records, or {@link #NEEDS_NONE}. The WAL may be trimmed below it. */
     public long neededLsn() {
         return needed.lowest();
+    }
+
+    /** Returns the name of the log that needs {@link #neededLsn}, if any log has records. */
+    public Optional<String> oldestLog() {
+        return needed.oldest().map(LogState::name);
     }
 
     /**
@@ -378,7 +391,7 @@ public final class LogIndex {
      */
     public static LogIndex load(InputStream source) throws IOException, MalformedException {
         LogIndex index = new LogIndex();
-        Image.Header header = Image.read(source, log -> {
+        Image.Header header = ImageReader.read(source, log -> {
             if (index.byName.get(log.name()) != null) {
                 throw new MalformedException("image: two logs have the name '" + log.name() + "'");
             }

@@ -1,11 +1,13 @@
 package io.walnut.wal.logs;
 
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +42,8 @@ final class LogState extends BatchIndex {
         final Producers producers = new Producers();
         final Cursors cursors = new Cursors();
         LogSettings settings = LogSettings.KEEP_ALL;
+        LogPolicy policy = LogPolicy.NONE;
+        Compaction compaction = Compaction.NONE;
         long writerEpoch;
     }
 
@@ -80,8 +84,9 @@ final class LogState extends BatchIndex {
         Producers producers = extras().producers;
         if (remove) {
             Producer known = producers.get(producerId);
-            producers.remove(producerId);
-            return known == null ? new Result.Opened(0, 0) : new Result.Opened(known.epoch, known.appended);
+            var before = known == null ? new Result.Opened(0, 0) : new Result.Opened(known.epoch, known.appended);
+            producers.remove(producerId, endOffset());
+            return before;
         }
         Producer producer = producers.open(producerId);
         return producer == null ? null : new Result.Opened(producer.epoch, producer.appended);
@@ -129,7 +134,7 @@ final class LogState extends BatchIndex {
                                     : "epoch " + item.writerEpoch() + " may no longer append"),
                     writerEpoch());
         }
-        if (item.expectedOffset() != Command.ANY_OFFSET && item.expectedOffset() != endOffset()) {
+        if (item.expectedOffset() >= 0 && item.expectedOffset() != endOffset()) {
             return notAppended(
                     Reason.OFFSET_MISMATCH,
                     "log '" + name() + "' ends at offset " + endOffset() + "; the append expected "
@@ -153,6 +158,13 @@ final class LogState extends BatchIndex {
                                     Integer.toUnsignedString(producer.epoch),
                                     Integer.toUnsignedString(item.producerEpoch())),
                     Integer.toUnsignedLong(producer.epoch));
+        }
+        if (producer == null && !sealed && extras != null && item.beganAt() < extras.producers.forgottenBelow) {
+            return notAppended(
+                    Reason.OUT_OF_SEQUENCE,
+                    "log '%s' does not know producer %016x, and may have forgotten it"
+                            .formatted(name(), item.producerId()),
+                    0);
         }
         long expected = producer == null || epochs > 0 ? 0 : producer.nextSequence;
         if (item.sequence() == expected) {
@@ -200,6 +212,9 @@ final class LogState extends BatchIndex {
     synchronized void trim(long offset) {
         if (offset > startOffset()) {
             dropBefore(offset);
+            if (extras != null) {
+                extras.compaction = extras.compaction.within(offset, endOffset());
+            }
         }
     }
 
@@ -207,6 +222,45 @@ final class LogState extends BatchIndex {
         if (extras != null || !settings.equals(LogSettings.KEEP_ALL)) {
             extras().settings = settings;
         }
+    }
+
+    synchronized void configure(Map<Setting, Long> changes) {
+        alter(settings().with(changes));
+        LogPolicy changed = policy().with(changes);
+        if (changed.keepDeletesMs() != policy().keepDeletesMs() && compaction().expiresMs() != Compaction.NEVER) {
+            Compaction last = compaction(); // deletes may now expire earlier than it has found
+            extras().compaction = new Compaction(last.removed(), last.cleanOffset(), last.timestampMs(), 0);
+        }
+        if (!changed.equals(policy())) {
+            extras().policy = changed;
+        }
+    }
+
+    synchronized LogPolicy policy() {
+        return extras == null ? LogPolicy.NONE : extras.policy;
+    }
+
+    synchronized Compaction compaction() {
+        return extras == null ? Compaction.NONE : extras.compaction;
+    }
+
+    synchronized void compact(Compaction next) {
+        extras().compaction = compaction().then(next.within(startOffset(), endOffset()));
+        if (next.removed().size() > 0) {
+            dropAll(compaction().removed());
+        }
+    }
+
+    synchronized boolean dueToBeCompacted(long nowMs) {
+        return policy().compactByKey() && compaction().isDue(startOffset(), endOffset(), nowMs);
+    }
+
+    synchronized boolean dueToExpire(long nowMs) {
+        return extras != null && (dueOffset(nowMs) > startOffset() || dueToBeSealed(nowMs));
+    }
+
+    synchronized LogIndex.Span span(long offset, int limit) {
+        return new LogIndex.Span(info(), from(offset, limit), compaction());
     }
 
     /** Sets the writer epoch. Returns false if the log already has a higher one. */
@@ -264,7 +318,8 @@ final class LogState extends BatchIndex {
         if (settings.maxBytes() > 0) {
             due = Math.max(due, offsetKeeping(settings.maxBytes()));
         }
-        return due;
+        // Records that a compaction has removed may be younger than the limits, and readers can pass them.
+        return compaction().removed().skipBack(due);
     }
 
     synchronized boolean dueToBeSealed(long nowMs) {
@@ -311,6 +366,12 @@ final class LogState extends BatchIndex {
         cursors.forEach((name, cursor) -> extras().cursors.put(name, cursor));
         if (producers != null) {
             producers.all().forEach(extras().producers::restore);
+            extras().producers.forgottenBelow = producers.forgottenBelow;
         }
+    }
+
+    synchronized void restorePolicy(LogPolicy policy, Compaction compaction) {
+        extras().policy = policy;
+        extras().compaction = compaction;
     }
 }

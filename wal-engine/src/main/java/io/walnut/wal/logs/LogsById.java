@@ -1,12 +1,15 @@
 package io.walnut.wal.logs;
 
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -52,6 +55,20 @@ final class LogsById {
                 .flatMap(entry -> IntStream.range(0, PAGE).mapToObj(entry.getValue()::get))
                 .filter(Objects::nonNull)
                 .iterator();
+    }
+
+    /** Returns the ids of the logs that match, in no particular order. */
+    List<Long> ids(Predicate<LogState> matches) {
+        var ids = new ArrayList<Long>();
+        for (AtomicReferenceArray<@Nullable LogState> page : pages.values()) {
+            for (int i = 0; i < PAGE; i++) {
+                LogState log = page.get(i);
+                if (log != null && matches.test(log)) {
+                    ids.add(log.id);
+                }
+            }
+        }
+        return ids;
     }
 
     private static long page(long id) {

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs;
 
 import java.util.Arrays;
+import java.util.Optional;
 
 /**
  * The logs that have records, in a heap ordered by the lowest LSN that each of them needs. Each log knows its place in the
@@ -51,6 +52,11 @@ final class NeededLsns {
     /** Returns the lowest LSN that any log needs, or {@link LogState#NEEDS_NONE}. */
     synchronized long lowest() {
         return size == 0 ? LogState.NEEDS_NONE : heap[0].neededLsn;
+    }
+
+    /** Returns the log that needs the lowest LSN. */
+    synchronized Optional<LogState> oldest() {
+        return size == 0 ? Optional.empty() : Optional.of(heap[0]);
     }
 
     private void place(LogState log, int at) {

@@ -12,7 +12,7 @@ final class Producers {
     /**
      * Maximum number of producers that a log remembers. Beyond that, it forgets the one whose last append is the oldest.
      * Further batches of a forgotten producer are refused as out of sequence, so they are never appended twice. The exception
-     * is a retry of its very first batch, which looks like the first batch of a new producer.
+     * is a retry of its very first batch, which looks like that of a new producer unless it says where the producer began.
      */
     static final int MAX = 10_000;
 
@@ -21,6 +21,9 @@ final class Producers {
 
     private final SequencedMap<Long, Producer> byId = new LinkedHashMap<>(2);
     private int opened;
+
+    /** No producer that was forgotten has appended at this offset or later. */
+    long forgottenBelow;
 
     @Nullable
     Producer get(long id) {
@@ -41,14 +44,16 @@ final class Producers {
         }
         producer.accept(new Producer.Accepted(item.sequence(), item.count(), offset, timestampMs));
         byId.put(item.producerId(), producer);
-        forgetOldest();
+        forgetOldest(offset + item.count());
     }
 
-    private void forgetOldest() {
+    private void forgetOldest(long endOffset) {
         if (byId.size() - opened > MAX) {
             for (Producer oldest : byId.values()) {
                 if (!oldest.opened) {
                     byId.remove(oldest.id);
+                    Producer.Accepted last = oldest.window.peekLast();
+                    forgottenBelow = Math.max(forgottenBelow, last == null ? endOffset : last.offset() + 1);
                     return;
                 }
             }
@@ -74,13 +79,22 @@ final class Producers {
         return producer;
     }
 
-    /** Forgets a producer that was opened. */
-    void remove(long id) {
+    /** Ends the epoch of a producer that was opened. It stays fenced until it is forgotten like any other. */
+    void remove(long id, long endOffset) {
         Producer known = byId.get(id);
         if (known != null && known.opened) {
-            byId.remove(id);
+            known.opened = false;
+            known.appended = 0;
+            known.startEpoch(known.epoch + 1);
+            byId.putLast(id, known);
             opened--;
+            forgetOldest(endOffset);
         }
+    }
+
+    /** Images of the state in version 1 lack {@link #forgottenBelow}, so all replicas begin version 2 with the same safe value. */
+    void upgrade(long endOffset) {
+        forgottenBelow = byId.size() < MAX ? 0 : endOffset;
     }
 
     Collection<Producer> all() {

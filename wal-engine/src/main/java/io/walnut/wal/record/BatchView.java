@@ -238,4 +238,9 @@ public final class BatchView {
     public int size() {
         return recordEnd - recordAt;
     }
+
+    /** Returns the position in the batch at which the record ends. The bytes between two such positions are a batch, too. */
+    public int end() {
+        return recordEnd;
+    }
 }

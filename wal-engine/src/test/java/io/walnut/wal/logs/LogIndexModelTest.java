@@ -3,14 +3,19 @@ package io.walnut.wal.logs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -68,7 +73,7 @@ class LogIndexModelTest {
         assertThat(save(replayed)).as("image after a replay without reloads").isEqualTo(save(index));
     }
 
-    private static Command command(Random random, NaiveLogs model) {
+    static Command command(Random random, NaiveLogs model) {
         String name = "log-" + random.nextInt(6);
         long id = random.nextInt(4) == 0
                 ? random.nextLong(0, model.lastId() + 2)
@@ -90,8 +95,42 @@ class LogIndexModelTest {
             case 16 ->
                 new Command.OpenProducer(
                         random.nextLong(1, model.lastId() + 2), 1 + random.nextInt(2), random.nextInt(4) == 0);
+            case 17, 18 -> configure(random, name, id);
+            case 19 -> new Command.Expire(model.timeMs() + random.nextInt(20_000), List.of(id, model.id(name)));
+            case 20, 21 -> compact(random, model, name);
             default -> append(random, model);
         };
+    }
+
+    private static Command configure(Random random, String name, long id) {
+        Map<Setting, Long> changes = new EnumMap<>(Map.of(Setting.COMPACT_BY_KEY, random.nextLong(5)));
+        for (int i = random.nextInt(3); i > 0; i--) {
+            Setting setting = Setting.values()[random.nextInt(Setting.values().length)];
+            changes.put(setting, random.nextLong(3) * (setting.name().endsWith("_MS") ? 200_000 : 100));
+        }
+        return new Command.Configure(random.nextInt(100_000), name, id, random.nextInt(3) == 0, changes);
+    }
+
+    private static Command compact(Random random, NaiveLogs model, String name) {
+        long end = model.endOffset(name);
+        var ranges = new OffsetRanges.Builder();
+        random.longs(random.nextInt(5), 0, end + 2)
+                .sorted()
+                .forEach(from -> ranges.add(from, from + 1 + random.nextLong(random.nextBoolean() ? 3 : end / 2 + 1)));
+        return new Command.Compact(
+                model.id(name),
+                new Compaction(
+                        ranges.build(),
+                        end,
+                        model.timeMs(),
+                        random.nextBoolean() ? Compaction.NEVER : random.nextLong()));
+    }
+
+    /** None, or that of some lease. */
+    private static long leaseEpoch(Random random, NaiveLogs model, String name, String cursor) {
+        return random.nextBoolean()
+                ? random.nextInt(5) / 4
+                : model.cursors(name).getOrDefault(cursor, CursorState.NEW).leaseEpoch();
     }
 
     private static LogSettings settings(Random random) {
@@ -137,12 +176,14 @@ class LogIndexModelTest {
     private static Command transaction(Random random, NaiveLogs model) {
         List<Command.CursorMove> moves = new ArrayList<>();
         for (int i = random.nextInt(3); i > 0; i--) {
+            String name = "log-" + random.nextInt(6);
+            String cursor = "reader-" + random.nextInt(3);
             moves.add(new Command.CursorMove(
-                    random.nextLong(1, model.lastId() + 2),
-                    "reader-" + random.nextInt(3),
+                    model.id(name),
+                    cursor,
                     random.nextBoolean() ? Command.ANY_OFFSET : random.nextLong(0, model.longest() + 1),
-                    random.nextLong(0, model.longest() + 1),
-                    random.nextInt(3)));
+                    random.nextLong(-1, model.endOffset(name) + 2),
+                    leaseEpoch(random, model, name, cursor)));
         }
         Command.Append append = append(random, model);
         List<AppendItem> items = random.nextInt(4) == 0 ? List.of() : append.items();
@@ -150,13 +191,15 @@ class LogIndexModelTest {
     }
 
     private static Command lease(Random random, NaiveLogs model) {
+        String name = "log-" + random.nextInt(6);
+        String cursor = "reader-" + random.nextInt(3);
         return new Command.Lease(
                 model.timeMs() + random.nextInt(2_000),
-                random.nextLong(1, model.lastId() + 2),
-                "reader-" + random.nextInt(3),
+                model.id(name),
+                cursor,
                 "worker-" + random.nextInt(2),
                 random.nextInt(3) * 5_000L,
-                random.nextInt(4));
+                leaseEpoch(random, model, name, cursor));
     }
 
     private static void look(Random random, LogIndex index, NaiveLogs model) {
@@ -177,6 +220,10 @@ class LogIndexModelTest {
         if (random.nextInt(10) == 0) {
             assertThat(index.due(time)).as("due at %d", time).isEqualTo(model.due(time));
         }
+        index.span(id, offset, limit).ifPresent(span -> {
+            assertThat(span.compaction().removed()).isEqualTo(model.removed(id));
+            assertThat(index.policy(id)).isEqualTo(model.policy(id));
+        });
         String after = "log-" + random.nextInt(6);
         assertThat(index.list("log-", after, limit)).isEqualTo(model.list("log-", after, limit));
     }
@@ -210,7 +257,7 @@ class LogIndexModelTest {
                 rejection.reason(), "", rejection.startOffset(), rejection.endOffset(), rejection.expected());
     }
 
-    private static byte[] save(LogIndex index) throws Exception {
+    static byte[] save(LogIndex index) throws Exception {
         ByteArrayOutputStream image = new ByteArrayOutputStream();
         index.save(image);
         return image.toByteArray();

@@ -6,7 +6,10 @@ import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -31,6 +34,8 @@ final class NaiveLogs {
         boolean sealed;
         LogSettings settings = LogSettings.KEEP_ALL;
         long writerEpoch;
+        LogPolicy policy = LogPolicy.NONE;
+        final BitSet removed = new BitSet();
         final Map<String, CursorState> cursors = new TreeMap<>();
 
         Log(long id, String name, long createdMs) {
@@ -52,6 +57,8 @@ final class NaiveLogs {
             copy.lastAppendMs = lastAppendMs;
             copy.sealed = sealed;
             copy.settings = settings;
+            copy.policy = policy;
+            copy.removed.or(removed);
             copy.writerEpoch = writerEpoch;
             copy.cursors.putAll(cursors);
             return copy;
@@ -129,9 +136,56 @@ final class NaiveLogs {
             case Command.Upgrade _ -> new Result.Appends(List.of());
             case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) ->
                 transaction(lsn, timestampMs, items, moves);
-            case Command.Lease lease -> lease(lease);
+            case Command.Lease lease -> lease(lsn, lease);
+            case Command.Configure configure -> configure(configure);
+            case Command.Expire(long timestampMs, List<Long> ids) -> {
+                for (Command due : due(timestampMs)) {
+                    if (ids.contains(due instanceof Command.Trim trim ? trim.logId() : ((Command.Seal) due).logId())) {
+                        Result _ = apply(lsn, due);
+                    }
+                }
+                yield new Result.Appends(List.of());
+            }
+            case Command.Compact(long id, Compaction compaction) -> compact(byId(id), compaction.removed());
             case Command.OpenProducer(long id, long producer, boolean remove) -> open(id, producer, remove);
         };
+    }
+
+    private Result configure(Command.Configure command) {
+        if (command.create()
+                && create(command.timestampMs(), command.name(), LogSettings.KEEP_ALL)
+                        instanceof Result.Rejected refusal) {
+            return refusal;
+        }
+        return change(command.name(), command.create() ? 0 : command.logId(), log -> {
+            log.settings = log.settings.with(command.changes());
+            log.policy = log.policy.with(command.changes());
+        });
+    }
+
+    private static Result compact(@Nullable Log log, OffsetRanges ranges) {
+        if (log == null || !log.policy.compactByKey()) {
+            return rejected(log == null ? Reason.LOG_NOT_FOUND : Reason.MALFORMED, null, 0);
+        }
+        for (int i = 0; i < ranges.size(); i++) {
+            log.removed.set((int) Math.min(log.end, ranges.from(i)), (int) Math.min(log.end, ranges.to(i)));
+        }
+        if (ranges.size() > 0) {
+            log.batches.removeIf(batch ->
+                    log.removed.nextClearBit((int) Math.max(log.start, batch.baseOffset())) >= batch.endOffset());
+        }
+        return new Result.Done(log.info());
+    }
+
+    OffsetRanges removed(long id) {
+        Log log = Objects.requireNonNull(byId(id));
+        var ranges = new OffsetRanges.Builder();
+        log.removed.stream().filter(offset -> offset >= log.start).forEach(offset -> ranges.add(offset, offset + 1L));
+        return ranges.build();
+    }
+
+    LogPolicy policy(long id) {
+        return Objects.requireNonNull(byId(id)).policy;
     }
 
     private Result transaction(long lsn, long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) {
@@ -139,15 +193,19 @@ final class NaiveLogs {
         if (!items.isEmpty() && refuses(lsn, items)) {
             return refused(lsn, items);
         }
-        boolean repeated =
-                !items.isEmpty() && attempt(lsn, items.getFirst()) instanceof Appended first && first.duplicate();
-        if (!repeated) {
+        long repeated = items.stream()
+                .filter(item -> attempt(lsn, item) instanceof Appended known && known.duplicate())
+                .count();
+        if (repeated != 0 && repeated != items.size()) {
+            return rejected(Reason.MALFORMED, null, 0);
+        }
+        if (repeated == 0) {
             for (int i = 0; i < moves.size(); i++) {
                 Command.CursorMove move = moves.get(i);
                 boolean twice = moves.subList(0, i).stream()
                         .anyMatch(other ->
                                 other.logId() == move.logId() && other.cursor().equals(move.cursor()));
-                Result refusal = twice ? rejected(Reason.MALFORMED, null, 0) : refuses(move);
+                Result refusal = twice ? rejected(Reason.MALFORMED, null, 0) : refuses(move, timestampMs);
                 if (refusal != null) {
                     return refusal;
                 }
@@ -158,7 +216,14 @@ final class NaiveLogs {
                 cursors.put(
                         move.cursor(),
                         new CursorState(
-                                move.offset(), timeMs, before.owner(), before.leaseEpoch(), before.leaseExpiresMs()));
+                                move.offset(),
+                                timestampMs,
+                                before.owner(),
+                                before.leaseEpoch(),
+                                before.leaseExpiresMs()));
+                if (move.offset() == -1) {
+                    cursors.remove(move.cursor());
+                }
             }
         }
         List<AppendOutcome> outcomes = new ArrayList<>();
@@ -176,7 +241,9 @@ final class NaiveLogs {
         Writer before = log.writers.get(producer);
         if (remove) {
             if (before != null && before.opened) {
-                log.writers.remove(producer);
+                Writer fenced = new Writer();
+                fenced.epoch = before.epoch + 1;
+                log.writers.put(producer, fenced);
             }
             return before == null ? new Result.Opened(0, 0) : new Result.Opened(before.epoch, before.appended);
         }
@@ -195,7 +262,7 @@ final class NaiveLogs {
                         : new Rejection(reason, "", log.start, log.end, expected));
     }
 
-    private @Nullable Result refuses(Command.CursorMove move) {
+    private @Nullable Result refuses(Command.CursorMove move, long nowMs) {
         Log log = byId(move.logId());
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, null, 0);
@@ -204,10 +271,11 @@ final class NaiveLogs {
         if (move.offset() > log.end) {
             return rejected(Reason.OFFSET_BEYOND_END, log, 0);
         }
-        if (move.leaseEpoch() == 0 && !cursor.owner().isEmpty() && cursor.leaseExpiresMs() > timeMs) {
+        if (move.leaseEpoch() == 0 && !cursor.owner().isEmpty() && cursor.leaseExpiresMs() > nowMs) {
             return rejected(Reason.CURSOR_LEASED, log, cursor.offset());
         }
-        if (move.leaseEpoch() != 0 && move.leaseEpoch() != cursor.leaseEpoch()) {
+        if (move.leaseEpoch() != 0
+                && (move.leaseEpoch() != cursor.leaseEpoch() || cursor.owner().isEmpty())) {
             return rejected(Reason.FENCED, log, cursor.leaseEpoch());
         }
         return move.expectedOffset() == -1 || move.expectedOffset() == cursor.offset()
@@ -215,22 +283,23 @@ final class NaiveLogs {
                 : rejected(Reason.CURSOR_MOVED, log, cursor.offset());
     }
 
-    private Result lease(Command.Lease lease) {
-        timeMs = Math.max(timeMs, lease.timestampMs());
+    private Result lease(long lsn, Command.Lease lease) {
+        long nowMs = lease.timestampMs();
         Log log = byId(lease.logId());
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, null, 0);
         }
         CursorState cursor = log.cursors.getOrDefault(lease.cursor(), CursorState.at(0));
-        boolean taken = !cursor.owner().isEmpty() && cursor.leaseExpiresMs() > timeMs;
-        if (lease.epoch() != 0 && lease.epoch() != cursor.leaseEpoch()) {
+        boolean taken = !cursor.owner().isEmpty() && cursor.leaseExpiresMs() > nowMs;
+        if (lease.epoch() != 0
+                && (lease.epoch() != cursor.leaseEpoch() || (cursor.owner().isEmpty() && lease.durationMs() != 0))) {
             return rejected(Reason.FENCED, log, cursor.leaseEpoch());
         }
         if (lease.epoch() == 0 && taken && !cursor.owner().equals(lease.owner())) {
             return rejected(Reason.CURSOR_LEASED, log, cursor.offset());
         }
-        long epoch = cursor.leaseEpoch() + (lease.epoch() == 0 ? 1 : 0);
-        long expires = timeMs + lease.durationMs();
+        long epoch = lease.epoch() == 0 ? lsn : lease.epoch();
+        long expires = nowMs + lease.durationMs();
         log.cursors.put(
                 lease.cursor(),
                 new CursorState(
@@ -383,7 +452,7 @@ final class NaiveLogs {
         if (item.writerEpoch() < log.writerEpoch) {
             return new NotAppended(new Rejection(Reason.FENCED, "", log.start, log.end, log.writerEpoch));
         }
-        if (item.expectedOffset() != -1 && item.expectedOffset() != log.end) {
+        if (item.expectedOffset() >= 0 && item.expectedOffset() != log.end) {
             return new NotAppended(new Rejection(Reason.OFFSET_MISMATCH, "", log.start, log.end, log.end));
         }
         log.writerEpoch = item.writerEpoch();
@@ -457,13 +526,17 @@ final class NaiveLogs {
                 long bytes = batches.subList(i, batches.size()).stream()
                         .mapToLong(BatchLocation::bytes)
                         .sum();
-                boolean tooLarge =
-                        log.settings.maxBytes() > 0 && bytes > log.settings.maxBytes() && i < batches.size() - 1;
+                boolean tooLarge = log.settings.maxBytes() > 0
+                        && bytes > log.settings.maxBytes()
+                        && batches.get(i).endOffset() < log.end;
                 boolean tooOld =
                         log.settings.maxAgeMs() > 0 && batches.get(i).timestampMs() < nowMs - log.settings.maxAgeMs();
                 if (tooLarge || tooOld) {
                     start = Math.max(start, batches.get(i).endOffset());
                 }
+            }
+            while (start > log.start && log.removed.get((int) start - 1)) {
+                start--;
             }
             if (start > log.start) {
                 due.add(new Command.Trim(log.name, log.id, start));

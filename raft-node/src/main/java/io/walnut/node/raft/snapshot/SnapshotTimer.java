@@ -8,7 +8,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides when this member takes a snapshot: when enough bytes have been applied or enough time has passed since the last one.
- * While the disk is short of room, it also takes one after a log was trimmed or removed, because only a snapshot frees the space.
+ * Because only a snapshot frees space, it also takes one when trims have left much to free, or anything while the disk is short
+ * of room.
  * After each failure it waits longer. One thread calls {@link #check} about every second.
  */
 public final class SnapshotTimer {
@@ -17,6 +18,9 @@ public final class SnapshotTimer {
 
     /** The minimum time between two snapshots that free space. Each of them starts a new segment. */
     private static final Duration BETWEEN_FOR_ROOM = Duration.ofSeconds(5);
+
+    /** The same while the disk has room. */
+    private static final Duration BETWEEN_FOR_SPACE = Duration.ofSeconds(30);
 
     /** The member whose snapshots are due. */
     public interface Member {
@@ -30,6 +34,9 @@ public final class SnapshotTimer {
         long neededLsn();
 
         boolean isShortOfRoom();
+
+        /** Returns whether the WAL has at least a segment's worth of bytes that no named log needs. */
+        boolean hasMuchToFree();
 
         /** Takes a snapshot, which is durable on return. */
         void takeSnapshot() throws IOException;
@@ -70,7 +77,8 @@ public final class SnapshotTimer {
 
         long bytes = member.bytesSinceSnapshot();
         Duration since = Duration.ofNanos(nanoClock.getAsLong() - lastNanos);
-        boolean forRoom = canFreeSpace && since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.isShortOfRoom();
+        boolean forRoom = (canFreeSpace && since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.isShortOfRoom())
+                || (since.compareTo(BETWEEN_FOR_SPACE) >= 0 && member.hasMuchToFree());
         boolean due = forRoom || bytes >= everyBytes || (bytes > 0 && since.compareTo(every) >= 0);
         if (!due || since.compareTo(waitAfterFailure) < 0) {
             if (member.isShortOfRoom()) {

@@ -19,6 +19,12 @@ class SnapshotTimerTest {
         int snapshots;
         int roomMade;
         int finished;
+        boolean muchToFree;
+
+        @Override
+        public boolean hasMuchToFree() {
+            return muchToFree;
+        }
 
         @Override
         public long bytesSinceSnapshot() {
@@ -122,5 +128,15 @@ class SnapshotTimerTest {
             checkEverySecond(1);
         }
         assertThat(member.roomMade).isEqualTo(12);
+    }
+
+    @Test
+    void whatRetentionHasLeftIsFreedEvenIfNothingMoreIsAppended() {
+        member.bytes = 0;
+        checkEverySecond(1_000);
+        assertThat(member.roomMade).isZero();
+        member.muchToFree = true;
+        checkEverySecond(30);
+        assertThat(member.roomMade).isOne();
     }
 }

@@ -1,0 +1,204 @@
+package io.walnut.wal.logs;
+
+import io.walnut.wal.logs.Command.Alter;
+import io.walnut.wal.logs.Command.Append;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.Command.CommitCursor;
+import io.walnut.wal.logs.Command.Compact;
+import io.walnut.wal.logs.Command.Configure;
+import io.walnut.wal.logs.Command.Create;
+import io.walnut.wal.logs.Command.CursorMove;
+import io.walnut.wal.logs.Command.Delete;
+import io.walnut.wal.logs.Command.Expire;
+import io.walnut.wal.logs.Command.Fence;
+import io.walnut.wal.logs.Command.Lease;
+import io.walnut.wal.logs.Command.OpenProducer;
+import io.walnut.wal.logs.Command.Seal;
+import io.walnut.wal.logs.Command.Transaction;
+import io.walnut.wal.logs.Command.Trim;
+import io.walnut.wal.logs.Command.Upgrade;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** Decodes and checks what {@link CommandCodec} has encoded. */
+final class CommandDecoder {
+    private CommandDecoder() {}
+
+    static Command decode(ByteBuffer source) throws MalformedException {
+        return Bytes.decode("command", source, CommandDecoder::decode);
+    }
+
+    private static Command decode(Bytes bytes) throws MalformedException {
+        int version = bytes.u8();
+        int kind = bytes.u8();
+        if (version != Command.VERSION) {
+            throw new MalformedException("command: version " + version + ", this program supports " + Command.VERSION);
+        }
+        long first = bytes.i64(); // a timestamp or the id of a log
+        return switch (kind) {
+            case 1 -> new Create(first, bytes.string());
+            case 2 -> new Seal(bytes.string(), first);
+            case 3 -> {
+                long beforeOffset = bytes.i64();
+                yield new Trim(bytes.string(), first, beforeOffset);
+            }
+            case 4 -> new Delete(bytes.string(), first);
+            case 5 -> new Append(first, items(bytes, false, 1), false);
+            case 6 -> {
+                LogSettings settings = settings(bytes);
+                yield new Create(first, bytes.string(), settings);
+            }
+            case 7 -> {
+                boolean allOrNone = flag(bytes);
+                yield new Append(first, items(bytes, true, 1), allOrNone);
+            }
+            case 8 -> {
+                LogSettings settings = settings(bytes);
+                yield new Alter(bytes.string(), first, settings);
+            }
+            case 9 -> {
+                long epoch = bytes.i64();
+                if (epoch < 1) {
+                    throw new MalformedException("fence command: writer epoch " + epoch + ", expected 1 or more");
+                }
+                yield new Fence(bytes.string(), first, epoch);
+            }
+            case 10 -> {
+                long offset = bytes.i64();
+                String name = bytes.string();
+                yield new CommitCursor(name, first, bytes.string(), offset);
+            }
+            case 11 -> new Upgrade(first);
+            case 12 -> new Transaction(first, items(bytes, true, 0), moves(bytes));
+            case 13 -> {
+                long logId = bytes.i64();
+                long durationMs = bytes.i64();
+                long epoch = bytes.i64();
+                if (durationMs < 0 || epoch < Command.NO_EPOCH) {
+                    throw new MalformedException("lease command: duration " + durationMs + " ms, epoch " + epoch);
+                }
+                yield new Lease(first, logId, bytes.string(), bytes.string(), durationMs, epoch);
+            }
+            case 14 -> {
+                long producerId = bytes.i64();
+                if (producerId == 0) {
+                    throw new MalformedException("open producer command: producer id 0");
+                }
+                yield new OpenProducer(first, producerId, flag(bytes));
+            }
+            case 15 -> {
+                long logId = bytes.i64();
+                boolean create = flag(bytes);
+                Map<Setting, Long> changes = changes(bytes);
+                yield new Configure(first, bytes.string(), logId, create, changes);
+            }
+            case 16 -> {
+                var logIds = new ArrayList<Long>();
+                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                    logIds.add(bytes.i64());
+                }
+                yield new Expire(first, logIds);
+            }
+            case 17 -> new Compact(first, new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
+            default -> throw new MalformedException("command: kind " + kind + " is unknown");
+        };
+    }
+
+    private static Map<Setting, Long> changes(Bytes bytes) throws MalformedException {
+        Map<Setting, Long> changes = new EnumMap<>(Setting.class);
+        for (int left = bytes.u8(); left > 0; left--) {
+            Setting setting = Setting.of(bytes.u8());
+            long value = bytes.i64();
+            if (value < 0 || changes.put(setting, value) != null) {
+                throw new MalformedException("command: " + setting + " is negative or occurs twice");
+            }
+        }
+        return changes;
+    }
+
+    private static OffsetRanges ranges(Bytes bytes) throws MalformedException {
+        var ranges = new OffsetRanges.Builder();
+        try {
+            for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                ranges.add(bytes.i64(), bytes.i64());
+            }
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("compact command: " + e.getMessage());
+        }
+        return ranges.build();
+    }
+
+    private static boolean flag(Bytes bytes) throws MalformedException {
+        int flag = bytes.u8();
+        if (flag > 1) {
+            throw new MalformedException("command: a flag is " + flag + ", expected 0 or 1");
+        }
+        return flag == 1;
+    }
+
+    private static LogSettings settings(Bytes bytes) throws MalformedException {
+        try {
+            return new LogSettings(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("command: " + e.getMessage());
+        }
+    }
+
+    private static List<CursorMove> moves(Bytes bytes) throws MalformedException {
+        int count = bytes.i32();
+        if (count < 0 || count > bytes.remaining() / CommandCodec.MOVE_BYTES) {
+            throw new MalformedException("transaction: " + count + " moves in " + bytes.remaining() + " bytes");
+        }
+        var moves = new ArrayList<CursorMove>(count);
+        for (int i = 0; i < count; i++) {
+            long logId = bytes.i64();
+            long expected = bytes.i64();
+            long offset = bytes.i64();
+            long epoch = bytes.i64();
+            var move = new CursorMove(logId, bytes.string(), expected, offset, epoch);
+            if (expected < Command.ANY_OFFSET || offset < Command.NO_CURSOR || epoch < Command.NO_EPOCH) {
+                throw new MalformedException("transaction: " + move);
+            }
+            moves.add(move);
+        }
+        return moves;
+    }
+
+    private static List<AppendItem> items(Bytes bytes, boolean conditions, int least) throws MalformedException {
+        int count = bytes.i32();
+        int overhead = Command.ITEM_OVERHEAD_BYTES + (conditions ? Command.CONDITION_BYTES : 0);
+        if (count < least || count > bytes.remaining() / overhead) {
+            throw new MalformedException("append command: " + count + " items in " + bytes.remaining() + " bytes");
+        }
+        var items = new ArrayList<AppendItem>(count);
+        for (int i = 0; i < count; i++) {
+            long expectedOffset = conditions ? bytes.i64() : Command.ANY_OFFSET;
+            long writerEpoch = conditions ? bytes.i64() : Command.NO_EPOCH;
+            var item = new AppendItem(
+                    bytes.i64(),
+                    bytes.i64(),
+                    bytes.i32(),
+                    bytes.i64(),
+                    bytes.i32(),
+                    bytes.i32(),
+                    bytes.view(),
+                    expectedOffset,
+                    writerEpoch);
+            if (item.count() < 1
+                    || item.sequence() < 0
+                    || (expectedOffset < Command.ANY_OFFSET && item.producerId() == 0)
+                    || writerEpoch < Command.NO_EPOCH) {
+                throw new MalformedException("append item: count " + item.count() + ", sequence " + item.sequence()
+                        + ", expected offset " + expectedOffset + ", writer epoch " + writerEpoch);
+            }
+            items.add(item);
+        }
+        return items;
+    }
+}

@@ -1,0 +1,312 @@
+package io.walnut.wal.logs;
+
+import static io.walnut.wal.logs.Image.EXTRAS;
+import static io.walnut.wal.logs.Image.MAGIC;
+import static io.walnut.wal.logs.Image.NO_BATCH;
+import static io.walnut.wal.logs.Image.OLDEST_VERSION;
+import static io.walnut.wal.logs.Image.POLICY;
+import static io.walnut.wal.logs.Image.SEALED;
+import static io.walnut.wal.logs.Image.VERSION;
+
+import io.walnut.wal.logs.Image.Header;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/** Decodes and checks an {@link Image}. */
+final class ImageReader {
+    private ImageReader() {}
+
+    /** Receives the logs of an image. */
+    interface Taker {
+        void take(LogState log) throws MalformedException;
+    }
+
+    /** Reads an image and passes its logs to {@code logs} one by one. They are valid only if this method returns normally. */
+    static Header read(InputStream source, Taker logs) throws IOException, MalformedException {
+        ImageInput in = new ImageInput(source);
+        try {
+            for (byte expected : MAGIC) {
+                if (in.u8() != expected) {
+                    throw new MalformedException("image: does not start with WLOGS");
+                }
+            }
+            int version = in.u8();
+            if (version < OLDEST_VERSION || version > VERSION) {
+                String message =
+                        "image: version " + version + ", this program supports " + OLDEST_VERSION + " to " + VERSION;
+                if (version > VERSION && in.endsWithChecksum()) {
+                    throw new NewerImageException(message);
+                }
+                throw new MalformedException(message);
+            }
+            Header header = new Header(Math.max(1, version - 1), in.i64(), in.i64());
+            int count = in.i32();
+            if (count < 0) {
+                throw new MalformedException("image: " + count + " logs");
+            }
+            long before = 0;
+            for (int i = 0; i < count; i++) {
+                LogState log = readLog(in, version);
+                if (log.id <= before || log.id >= header.nextLogId()) {
+                    throw new MalformedException("image: log id " + log.id + " after " + before + ", the next log gets "
+                            + header.nextLogId());
+                }
+                before = log.id;
+                logs.take(log);
+            }
+            int computed = in.checksum();
+            int stored = in.i32();
+            if (computed != stored) {
+                throw new MalformedException("image: checksum computed %08x, stored %08x".formatted(computed, stored));
+            }
+            if (!in.atEnd()) {
+                throw new MalformedException("image: extra bytes after the checksum");
+            }
+            return header;
+        } catch (EOFException e) {
+            throw new MalformedException("image: truncated");
+        }
+    }
+
+    // The checks below detect damage before the checksum at the end can be verified. An undamaged image passes all of
+    // them.
+    private static LogState readLog(ImageInput in, int version) throws IOException, MalformedException {
+        long id = in.varint();
+        byte[] text = in.text();
+        String name = new String(text, StandardCharsets.UTF_8);
+        LogState log = new LogState(id, text, in.varint());
+        long lastAppend = in.varint();
+        long start = in.varint();
+        long end = in.varint();
+        int flags = in.u8();
+        if (LogName.problem(name).isPresent()
+                || start < 0
+                || end < start
+                || flags > (version == 1 ? SEALED : SEALED | EXTRAS | (version > 2 ? POLICY : 0))) {
+            throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
+                    + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
+        }
+        readBatches(in, log, version);
+        Producers producers = readProducers(in, id, version);
+        LogInfo info = new LogInfo(id, name, start, end, (flags & SEALED) != 0, log.createdMs, lastAppend);
+        Map<String, CursorState> cursors = new TreeMap<>();
+        log.restore(
+                (flags & EXTRAS) != 0
+                        ? readExtras(in, info, cursors, version)
+                        : new LogDetails(info, LogSettings.KEEP_ALL, 0, Command.NO_EPOCH, Map.of()),
+                cursors,
+                producers);
+        if ((flags & POLICY) != 0) {
+            log.restorePolicy(
+                    new LogPolicy(in.varint() != 0, in.varint(), in.varint(), in.varint(), in.varint(), in.varint()),
+                    new Compaction(readRanges(in), in.varint(), in.varint(), in.varint()));
+        }
+        if (!log.hasAllBut(log.compaction().removed())) {
+            throw new MalformedException(
+                    "image: log " + id + ": its batches do not have the records from " + start + " to " + end);
+        }
+        return log;
+    }
+
+    private static OffsetRanges readRanges(ImageInput in) throws IOException, MalformedException {
+        var ranges = new OffsetRanges.Builder();
+        long to = 0;
+        try {
+            for (long left = in.varint(); left > 0; left--) {
+                long from = to + in.varint();
+                to = from + in.varint();
+                ranges.add(from, to);
+            }
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("image: " + e.getMessage());
+        }
+        return ranges.build();
+    }
+
+    private static void readBatches(ImageInput in, LogState log, int version) throws IOException, MalformedException {
+        // Memory is allocated only as bytes arrive, so a wrong count leads to the end of the stream and not to a huge
+        // allocation.
+        long count = in.varint();
+        BatchLocation before = NO_BATCH;
+        for (long i = 0; i < count; i++) {
+            BatchLocation batch = new BatchLocation(
+                    before.lsn() + in.varint(),
+                    (int) in.varint(),
+                    before.baseOffset() + in.varint(),
+                    (int) in.varint(),
+                    before.timestampMs() + in.varint(),
+                    version == 1 ? 0 : (int) in.varint());
+            if (batch.count() < 1
+                    || batch.slot() < 0
+                    || batch.bytes() < 0
+                    || batch.lsn() < before.lsn()
+                    || batch.timestampMs() < before.timestampMs()
+                    || batch.baseOffset() < before.endOffset()) {
+                throw new MalformedException("image: log " + log.id + ": " + batch + " after " + before);
+            }
+            log.add(batch);
+            before = batch;
+        }
+    }
+
+    private static @Nullable Producers readProducers(ImageInput in, long logId, int version)
+            throws IOException, MalformedException {
+        long count = in.varint();
+        if (count < 0 || count > Producers.MAX + (version < 3 ? 0 : Producers.MAX_OPENED)) {
+            throw new MalformedException("image: log " + logId + ": " + count + " producers");
+        }
+        if (count == 0) {
+            return null;
+        }
+        var producers = new Producers();
+        for (long i = 0; i < count; i++) {
+            Producer producer = new Producer(in.i64(), in.i32());
+            long nextSequence = in.varint();
+            long opened = version < 3 ? 0 : in.varint();
+            producer.opened = opened != 0;
+            long window = in.varint();
+            if (window < (version < 3 ? 1 : 0) || window > Producer.WINDOW) {
+                throw new MalformedException("image: log " + logId + ": a producer's window of " + window);
+            }
+            for (long j = 0; j < window; j++) {
+                producer.accept(new Producer.Accepted(in.varint(), (int) in.varint(), in.varint(), in.varint()));
+            }
+            producer.nextSequence = nextSequence;
+            producer.appended = producer.opened ? opened - 1 : 0;
+            producers.restore(producer);
+        }
+        producers.forgottenBelow = version < 3 ? 0 : in.varint();
+        return producers;
+    }
+
+    private static LogDetails readExtras(ImageInput in, LogInfo info, Map<String, CursorState> cursors, int version)
+            throws IOException, MalformedException {
+        LogSettings settings;
+        try {
+            settings = new LogSettings(in.varint(), in.varint(), in.varint(), in.varint());
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("image: log " + info.id() + ": " + e.getMessage());
+        }
+        long writerEpoch = in.varint();
+        long count = in.varint();
+        if (writerEpoch < 0 || count < 0 || count > Cursors.MAX) {
+            throw new MalformedException(
+                    "image: log " + info.id() + ": writer epoch " + writerEpoch + ", " + count + " cursors");
+        }
+        for (long i = 0; i < count; i++) {
+            String name = new String(in.text(), StandardCharsets.UTF_8);
+            long offset = in.varint();
+            cursors.put(
+                    name,
+                    version < 3
+                            ? CursorState.at(offset)
+                            : new CursorState(
+                                    offset,
+                                    in.varint(),
+                                    new String(in.text(), StandardCharsets.UTF_8),
+                                    in.varint(),
+                                    in.varint()));
+        }
+        return new LogDetails(info, settings, 0, writerEpoch, Map.of());
+    }
+
+    /** Reads the big-endian fields of an image and computes the checksum of everything read. */
+    private static final class ImageInput {
+        private static final int BUFFER_BYTES = 1 << 16;
+
+        private final InputStream source;
+        private final CRC32C crc = new CRC32C();
+        private final byte[] buffer = new byte[BUFFER_BYTES];
+        private int at;
+        private int counted; // end of the bytes in the buffer that the checksum already includes
+        private int end;
+
+        ImageInput(InputStream source) {
+            this.source = source;
+        }
+
+        /** Reads the next bytes into the buffer. Returns false at the end of the stream. */
+        private boolean fill() throws IOException {
+            crc.update(buffer, counted, at - counted);
+            at = 0;
+            counted = 0;
+            end = Math.max(0, source.read(buffer));
+            return end > 0;
+        }
+
+        int u8() throws IOException {
+            if (at == end && !fill()) {
+                throw new EOFException();
+            }
+            return Byte.toUnsignedInt(buffer[at++]);
+        }
+
+        int u16() throws IOException {
+            return u8() << 8 | u8();
+        }
+
+        int i32() throws IOException {
+            return u16() << 16 | u16();
+        }
+
+        long i64() throws IOException {
+            return (long) i32() << 32 | Integer.toUnsignedLong(i32());
+        }
+
+        long varint() throws IOException, MalformedException {
+            long value = 0;
+            for (int shift = 0; shift < Long.SIZE; shift += 7) {
+                int group = u8();
+                value |= (long) (group & 0x7F) << shift;
+                if (group < 0x80) {
+                    return value;
+                }
+            }
+            throw new MalformedException("image: a number has more than 64 bits");
+        }
+
+        /** Reads a text, which is preceded by its length as a u16. */
+        byte[] text() throws IOException {
+            byte[] text = new byte[u16()];
+            for (int i = 0; i < text.length; i++) {
+                text[i] = (byte) u8();
+            }
+            return text;
+        }
+
+        /** Returns the checksum of everything read so far. */
+        int checksum() {
+            crc.update(buffer, counted, at - counted);
+            counted = at;
+            return (int) crc.getValue();
+        }
+
+        /** Reads the rest of the stream. Returns whether its last four bytes are the checksum of everything before them. */
+        boolean endsWithChecksum() throws IOException {
+            int _ = checksum();
+            int last = 0; // the last four bytes, which are not in the checksum yet
+            long bytes = 0;
+            while (!atEnd()) {
+                int next = u8();
+                counted = at;
+                if (bytes++ >= Integer.BYTES) {
+                    crc.update(last >>> 24);
+                }
+                last = last << 8 | next;
+            }
+            return bytes >= Integer.BYTES && (int) crc.getValue() == last;
+        }
+
+        boolean atEnd() throws IOException {
+            return at == end && !fill();
+        }
+    }
+}

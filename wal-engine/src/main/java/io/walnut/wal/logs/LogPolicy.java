@@ -1,0 +1,59 @@
+package io.walnut.wal.logs;
+
+import java.util.Map;
+
+/**
+ * The settings of a log that the creator of commands enforces; the index only stores them. 0 means no limit.
+ *
+ * @param compactByKey whether {@link Command.Compact} may remove records
+ * @param keepDeletesMs how long a compaction keeps deletes; 0 for the default
+ * @param codec number of the codec for new batches; 0 for no compression
+ */
+public record LogPolicy(
+        boolean compactByKey,
+        long keepDeletesMs,
+        long codec,
+        long maxRecordBytes,
+        long maxBytesPerSecond,
+        long maxAppendsPerSecond) {
+    public static final LogPolicy NONE = new LogPolicy(false, 0, 0, 0, 0, 0);
+
+    /** The parts of {@link LogSettings} and of a policy. Their numbers are part of the encoding of commands. */
+    public enum Setting {
+        MAX_AGE_MS(1),
+        MAX_RECORDS(2),
+        MAX_BYTES(3),
+        IDLE_SEAL_MS(4),
+        COMPACT_BY_KEY(5),
+        KEEP_DELETES_MS(6),
+        COMPRESSION(7),
+        MAX_RECORD_BYTES(8),
+        MAX_BYTES_PER_SECOND(9),
+        MAX_APPENDS_PER_SECOND(10);
+
+        final int number;
+
+        Setting(int number) {
+            this.number = number;
+        }
+
+        static Setting of(int number) throws MalformedException {
+            for (Setting setting : values()) {
+                if (setting.number == number) {
+                    return setting;
+                }
+            }
+            throw new MalformedException("command: setting " + number + " is unknown");
+        }
+    }
+
+    LogPolicy with(Map<Setting, Long> changes) {
+        return new LogPolicy(
+                changes.getOrDefault(Setting.COMPACT_BY_KEY, compactByKey ? 1L : 0L) != 0,
+                changes.getOrDefault(Setting.KEEP_DELETES_MS, keepDeletesMs),
+                changes.getOrDefault(Setting.COMPRESSION, codec),
+                changes.getOrDefault(Setting.MAX_RECORD_BYTES, maxRecordBytes),
+                changes.getOrDefault(Setting.MAX_BYTES_PER_SECOND, maxBytesPerSecond),
+                changes.getOrDefault(Setting.MAX_APPENDS_PER_SECOND, maxAppendsPerSecond));
+    }
+}

@@ -1,0 +1,106 @@
+package io.walnut.wal.logs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.wal.logs.Command.AppendItem;
+import java.io.ByteArrayInputStream;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Two replicas apply the same commands. One of them is restored from images in between, and catches up from there. */
+class ReplicasTest {
+    @Test
+    void replicasHaveEqualResultsAndImages() throws Exception {
+        sequences(300);
+    }
+
+    @Test
+    @Tag("slow")
+    void aHundredThousandSequences() throws Exception {
+        sequences(100_000);
+    }
+
+    private static void sequences(int count) throws Exception {
+        long first = Long.getLong("walnut.seed", 1);
+        for (long seed = first; seed < first + count; seed++) {
+            try {
+                sequence(new Random(seed));
+            } catch (Exception | AssertionError e) {
+                throw new AssertionError("repeat with -Dwalnut.seed=" + seed, e);
+            }
+        }
+    }
+
+    private static void sequence(Random random) throws Exception {
+        NaiveLogs model = new NaiveLogs(); // only to choose commands that have an effect
+        LogIndex steady = new LogIndex();
+        LogIndex restored = new LogIndex();
+        List<ByteBuffer> log = new ArrayList<>();
+        byte[] image = LogIndexModelTest.save(restored);
+        int imageLsn = 0;
+        int upgradeLsn = random.nextInt(60);
+        for (int lsn = 0; lsn < 300; lsn++) {
+            Command command = lsn == upgradeLsn
+                    ? new Command.Upgrade(LogIndex.VERSION)
+                    : LogIndexModelTest.command(random, model);
+            if (command.stateVersion() <= steady.version()) {
+                Result _ = model.apply(lsn, command);
+            }
+            log.add(command.encode());
+            assertThat(restored.apply(lsn, log.getLast())).isEqualTo(steady.apply(lsn, log.getLast()));
+            assertThat(restored.neededLsn()).isEqualTo(steady.neededLsn());
+            if (random.nextInt(60) == 0) {
+                image = LogIndexModelTest.save(restored);
+                imageLsn = lsn + 1;
+                assertThat(image).isEqualTo(LogIndexModelTest.save(steady));
+            }
+            if (random.nextInt(60) == 0) {
+                restored = LogIndex.load(new ByteArrayInputStream(image));
+                for (int again = imageLsn; again <= lsn; again++) {
+                    Result _ = restored.apply(again, log.get(again));
+                }
+            }
+        }
+        assertThat(LogIndexModelTest.save(restored)).isEqualTo(LogIndexModelTest.save(steady));
+        for (LogInfo info : steady.list("", "", 100)) {
+            assertThat(restored.details(info.name())).isEqualTo(steady.details(info.name()));
+            assertThat(restored.cursors(info.name())).isEqualTo(steady.cursors(info.name()));
+            assertThat(restored.policy(info.id())).isEqualTo(steady.policy(info.id()));
+            assertThat(restored.span(info.id(), 0, 1_000)).isEqualTo(steady.span(info.id(), 0, 1_000));
+        }
+    }
+
+    private static Result.AppendOutcome firstBatch(LogIndex index, long lsn, long producer, long condition) {
+        var item = new AppendItem(1, producer, 1, 0, 1, 0, ByteBuffer.allocate(1), condition, Command.NO_EPOCH);
+        return ((Result.Appends) index.apply(lsn, new Command.Append(1, List.of(item)).encode()))
+                .outcomes()
+                .getFirst();
+    }
+
+    @Test
+    void allReplicasRefuseTheRetryOfAForgottenProducerWheneverTheyWereRestored() throws Exception {
+        LogIndex steady = new LogIndex();
+        Result _ = steady.apply(0, new Command.Create(1, "log").encode());
+        int end = Producers.MAX + 1;
+        for (int producer = 1; producer <= end; producer++) {
+            assertThat(firstBatch(steady, producer, producer, Command.ANY_OFFSET))
+                    .isInstanceOf(Result.Appended.class);
+        }
+        LogIndex early = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(steady)));
+        for (LogIndex index : List.of(steady, early)) {
+            Result _ = index.apply(20_000, new Command.Upgrade(LogIndex.VERSION).encode());
+        }
+        LogIndex late = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(steady)));
+        for (LogIndex index : List.of(steady, early, late)) {
+            assertThat(firstBatch(index, 20_001, 1, AppendItem.producerBeganAt(0)))
+                    .isInstanceOf(Result.NotAppended.class);
+            assertThat(firstBatch(index, 20_002, -5, AppendItem.producerBeganAt(end)))
+                    .isEqualTo(new Result.Appended(end, end + 1L, 1, false));
+            assertThat(LogIndexModelTest.save(index)).isEqualTo(LogIndexModelTest.save(steady));
+        }
+    }
+}
