@@ -1,14 +1,18 @@
 package io.walnut.cli;
 
+import io.walnut.client.CursorInfo;
+import io.walnut.client.CursorMove;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -19,7 +23,8 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         description = "Show, set and remove cursors, which are named positions in a log.")
 final class CursorCommand implements Runnable {
-    private static final List<String> COLUMNS = List.of("cursor", "offset", "lag");
+    private static final List<String> COLUMNS =
+            List.of("cursor", "offset", "lag", "moved", "lease_owner", "lease_expires");
 
     @Spec
     CommandSpec spec;
@@ -29,11 +34,11 @@ final class CursorCommand implements Runnable {
         throw UsageErrors.verbMissing(spec);
     }
 
-    private static Map<String, @Nullable Object> row(String cursor, long offset, long end) {
+    private static Map<String, @Nullable Object> row(String cursor, long offset, long lag) {
         Map<String, @Nullable Object> row = new LinkedHashMap<>();
         row.put("cursor", cursor);
         row.put("offset", offset);
-        row.put("lag", end - offset);
+        row.put("lag", lag);
         return row;
     }
 
@@ -42,7 +47,7 @@ final class CursorCommand implements Runnable {
             name = "ls",
             aliases = "list",
             mixinStandardHelpOptions = true,
-            description = "List the cursors of a log, with the number of records behind each.")
+            description = "List the cursors of a log, each with its lag, last move and lease.")
     static final class Ls extends LogCommand.Verb implements PrintingCommand {
         @Parameters(paramLabel = "LOG", description = "Name of the log.")
         String log;
@@ -53,11 +58,15 @@ final class CursorCommand implements Runnable {
 
         @Override
         void run(Walnut walnut) throws IOException {
-            var details = walnut.details(log);
+
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
-            details.cursors()
-                    .forEach((cursor, offset) ->
-                            rows.add(row(cursor, offset, details.log().endOffset())));
+            for (CursorInfo cursor : walnut.cursors(log)) {
+                Map<String, @Nullable Object> row = row(cursor.name(), cursor.offset(), cursor.lag());
+                row.put("moved", Objects.toString(cursor.moved(), null));
+                row.put("lease_owner", cursor.leaseOwner());
+                row.put("lease_expires", Objects.toString(cursor.leaseExpires(), null));
+                rows.add(row);
+            }
             client.output.print(terminal, COLUMNS, rows);
         }
     }
@@ -74,6 +83,13 @@ final class CursorCommand implements Runnable {
         @Parameters(index = "2", paramLabel = "OFFSET", description = "Offset of the next record to read.")
         long offset;
 
+        @Option(
+                names = "--expect",
+                paramLabel = "OFFSET",
+                description = "Set it only if it is at this offset. A new cursor is at 0.")
+        @Nullable
+        Long expected;
+
         Set(Terminal terminal) {
             super(terminal);
         }
@@ -81,9 +97,12 @@ final class CursorCommand implements Runnable {
         @Override
         void run(Walnut walnut) throws IOException {
             UsageErrors.require(client.spec, "OFFSET", offset, 0);
-            walnut.commitCursor(log, cursor, offset);
+            if (expected != null) {
+                UsageErrors.require(client.spec, "--expect", expected, 0);
+            }
+            walnut.commitCursor(CursorMove.of(log, cursor, expected == null ? -1 : expected, offset));
             client.output.print(
-                    terminal, row(cursor, offset, walnut.describe(log).endOffset()));
+                    terminal, row(cursor, offset, walnut.describe(log).endOffset() - offset));
         }
     }
 

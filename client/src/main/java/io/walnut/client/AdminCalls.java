@@ -30,6 +30,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Sends the requests that manage logs and describe the cluster; {@link Walnut} documents them. Thread-safe.
@@ -128,17 +129,19 @@ final class AdminCalls {
                 caller.call(LogServiceGrpc.getFenceLogMethod(), request, end).getLog());
     }
 
-    /** @param offset -1 to remove the cursor */
-    void commitCursor(String log, String cursor, long offset) {
+    void commitCursor(CursorMove move, boolean remove) {
         Deadline end = cluster.newDeadline();
-        CommitCursorRequest request = CommitCursorRequest.newBuilder()
-                .setLog(log)
-                .setLogId(describe(log, end).id())
-                .setCursor(LogNames.checkCursor(cursor))
-                .setOffset(Math.max(0, offset))
-                .setRemove(offset < 0)
-                .build();
-        CommitCursorResponse unused = caller.call(LogServiceGrpc.getCommitCursorMethod(), request, end);
+        CommitCursorRequest.Builder request = CommitCursorRequest.newBuilder()
+                .setLog(move.log())
+                .setCursor(LogNames.checkCursor(move.cursor()))
+                .setLogId(describe(move.log(), end).id())
+                .setOffset(move.offset())
+                .setLeaseEpoch(move.leaseEpoch())
+                .setRemove(remove);
+        if (move.expectedOffset() >= 0) {
+            request.setExpectedOffset(move.expectedOffset());
+        }
+        CommitCursorResponse unused = caller.call(LogServiceGrpc.getCommitCursorMethod(), request.build(), end);
     }
 
     /** @param epoch 0 to take the lease, and otherwise that of the lease to extend or end */
@@ -146,10 +149,10 @@ final class AdminCalls {
         Deadline end = cluster.newDeadline();
         LeaseCursorRequest request = LeaseCursorRequest.newBuilder()
                 .setLog(log)
-                .setLogId(describe(log, end).id())
+                .setLogId(epoch == 0 ? describe(log, end).id() : 0) // no other log has a lease of this epoch
                 .setCursor(LogNames.checkCursor(cursor))
                 .setOwner(owner)
-                .setDurationMs(duration.toMillis())
+                .setDurationMs(TimeUnit.MILLISECONDS.convert(duration))
                 .setEpoch(epoch)
                 .build();
         LeaseCursorResponse answer = caller.call(LogServiceGrpc.getLeaseCursorMethod(), request, end);

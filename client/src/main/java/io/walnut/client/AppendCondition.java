@@ -1,5 +1,8 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.EncodedBatch;
+
 /**
  * What must hold for an append to be accepted. Checked by the log itself, so no other append can come in between. Immutable.
  *
@@ -27,6 +30,9 @@ public record AppendCondition(long endOffset, long writerEpoch) {
      * WalnutException.OffsetMismatch}, and nothing has been appended.
      */
     public static AppendCondition endsAt(long offset) {
+        if (offset < 0) {
+            throw new IllegalArgumentException("offset is " + offset + "; expected 0 or more");
+        }
         return new AppendCondition(offset, 0);
     }
 
@@ -41,5 +47,19 @@ public record AppendCondition(long endOffset, long writerEpoch) {
     /** Returns the same condition with this writer epoch. */
     public AppendCondition withWriterEpoch(long epoch) {
         return new AppendCondition(endOffset, epoch);
+    }
+
+    /** Returns the condition of the batch that directly follows so many records. */
+    AppendCondition after(int records) {
+        return endOffset == ANYWHERE
+                ? this
+                : new AppendCondition(endOffset + Math.min(records, Long.MAX_VALUE - endOffset), writerEpoch);
+    }
+
+    /** Begins the request to append a batch under this condition. */
+    AppendRequest.Builder request(String log, EncodedBatch batch) {
+        AppendRequest.Builder request =
+                AppendRequest.newBuilder().setLog(log).setBatch(batch).setWriterEpoch(writerEpoch);
+        return endOffset == ANYWHERE ? request : request.setExpectedOffset(endOffset);
     }
 }

@@ -5,7 +5,11 @@ import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.EncodedBatch;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +24,8 @@ final class AppendPipeline implements AppendCall.Listener {
     private final String log;
     private final ClusterAccess cluster;
     private final AppenderOptions options;
+    private final ScheduledExecutorService timer;
+    private final AtomicReference<@Nullable Runnable> alarm = new AtomicReference<>();
     private final ReentrantLock lock = new ReentrantLock();
 
     // Guarded by the lock.
@@ -42,6 +48,7 @@ final class AppendPipeline implements AppendCall.Listener {
         this.log = log;
         this.cluster = cluster;
         this.options = options;
+        this.timer = timer;
         this.pending = pending;
         this.session = new ProducerSession(
                 log, cluster, timer, afterFailure, abandoned, this, pending, completions, waitingForRoom);
@@ -199,6 +206,29 @@ final class AppendPipeline implements AppendCall.Listener {
             session.close();
             waitingForRoom.changed();
         });
+        ring();
+    }
+
+    /** Runs an action after a time, or when this pipeline is closed. Has no effect while an earlier alarm is set. */
+    void setAlarm(long nanos, Runnable action) {
+        if (!closed && alarm.compareAndSet(null, action)) {
+            try {
+                ScheduledFuture<?> unused = timer.schedule(this::ring, nanos, TimeUnit.NANOSECONDS);
+            } catch (RejectedExecutionException e) {
+                // The client is being closed, and this pipeline with it.
+            }
+        }
+    }
+
+    boolean hasAlarm() {
+        return alarm.get() != null;
+    }
+
+    private void ring() {
+        Runnable action = alarm.getAndSet(null);
+        if (action != null) {
+            action.run();
+        }
     }
 
     /**

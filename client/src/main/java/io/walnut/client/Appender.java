@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * } // waits until all records are acknowledged
  * }</pre>
  *
- * <p>An appender gathers records into batches and keeps many batches in flight. It sends a batch when the batch is full, or at
- * once if nothing is in flight. Methods that add records block while too much is in flight ({@link AppenderOptions}).
+ * <p>An appender gathers records into batches and keeps many batches in flight. It sends a batch when the batch is full, or if
+ * nothing is in flight and its linger is over. Adding records blocks while too much is in flight ({@link AppenderOptions}).
  *
  * <p>A record is safe once it is acknowledged, that is, synced to the disks of a majority of the nodes. To wait for that, call
  * {@link #flush} or {@link #close}, or use the future of {@link #addAsync}. Retries never duplicate a record. If a batch fails

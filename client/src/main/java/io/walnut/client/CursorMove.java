@@ -23,6 +23,11 @@ public record CursorMove(String log, String cursor, long expectedOffset, long of
 
     /** Returns the same move under a lease. If another owner has taken it, the call fails with {@link WalnutException.Fenced}. */
     public CursorMove under(CursorLease lease) {
+        if (!lease.log().equals(log) || !lease.cursor().equals(cursor)) {
+            throw new IllegalArgumentException(
+                    "the lease is for cursor '%s' of log '%s'; expected one for cursor '%s' of log '%s'"
+                            .formatted(lease.cursor(), lease.log(), cursor, log));
+        }
         return new CursorMove(log, cursor, expectedOffset, offset, lease.epoch());
     }
 

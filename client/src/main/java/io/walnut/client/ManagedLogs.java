@@ -1,36 +1,20 @@
 package io.walnut.client;
 
 import io.walnut.protocol.v1.OpenProducerResponse;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadFactory;
-import java.util.function.Supplier;
 
 /** The methods of {@link Walnut} that manage logs and describe the cluster. */
 abstract class ManagedLogs {
-    private final Transport transport;
+
     final AdminCalls admin;
 
-    /** Runs the calls of asynchronous variants. They are rare, so a few threads that come and go will do. */
-    private final ExecutorService threads = Executors.newCachedThreadPool(daemons("walnut-client-call"));
+    final AsyncCalls async;
 
     ManagedLogs(ClusterAccess cluster) {
-        this.transport = cluster.transport();
+        this.async = new AsyncCalls(cluster);
         this.admin = new AdminCalls(cluster);
-    }
-
-    static ThreadFactory daemons(String name) {
-        return task -> {
-            Thread thread = new Thread(task, name);
-            thread.setDaemon(true);
-            return thread;
-        };
     }
 
     /**
@@ -52,12 +36,12 @@ abstract class ManagedLogs {
 
     /** Creates a log without blocking; see {@link #createLog(String)}. */
     public CompletableFuture<LogInfo> createLogAsync(String log) {
-        return async(() -> createLog(log));
+        return async.supply(() -> createLog(log));
     }
 
     /** Creates a log with settings, without blocking; see {@link #createLog(String, LogSettings)}. */
     public CompletableFuture<LogInfo> createLogAsync(String log, LogSettings settings) {
-        return async(() -> createLog(log, settings));
+        return async.supply(() -> createLog(log, settings));
     }
 
     /**
@@ -78,7 +62,12 @@ abstract class ManagedLogs {
 
     /** Creates a log unless it exists, without blocking; see {@link #createLogIfAbsent(String)}. */
     public CompletableFuture<LogInfo> createLogIfAbsentAsync(String log) {
-        return async(() -> createLogIfAbsent(log));
+        return async.supply(() -> createLogIfAbsent(log));
+    }
+
+    /** Creates a log unless it exists, without blocking; see {@link #createLogIfAbsent(String, LogSettings)}. */
+    public CompletableFuture<LogInfo> createLogIfAbsentAsync(String log, LogSettings settings) {
+        return async.supply(() -> createLogIfAbsent(log, settings));
     }
 
     /**
@@ -92,7 +81,7 @@ abstract class ManagedLogs {
 
     /** Describes a log without blocking; see {@link #describe(String)}. */
     public CompletableFuture<LogInfo> describeAsync(String log) {
-        return async(() -> describe(log));
+        return async.supply(() -> describe(log));
     }
 
     /**
@@ -108,7 +97,7 @@ abstract class ManagedLogs {
 
     /** Describes a log as one node has it, without blocking; see {@link #describe(String, String)}. */
     public CompletableFuture<LogInfo> describeAsync(String log, String endpoint) {
-        return async(() -> describe(log, endpoint));
+        return async.supply(() -> describe(log, endpoint));
     }
 
     /**
@@ -122,7 +111,7 @@ abstract class ManagedLogs {
 
     /** Returns the details of a log without blocking; see {@link #details}. */
     public CompletableFuture<LogDetails> detailsAsync(String log) {
-        return async(() -> details(log));
+        return async.supply(() -> details(log));
     }
 
     /**
@@ -138,7 +127,7 @@ abstract class ManagedLogs {
 
     /** Changes the settings of a log without blocking; see {@link #alter}. */
     public CompletableFuture<LogDetails> alterAsync(String log, LogSettings settings) {
-        return async(() -> alter(log, settings));
+        return async.supply(() -> alter(log, settings));
     }
 
     /**
@@ -154,7 +143,7 @@ abstract class ManagedLogs {
 
     /** Compacts a log without blocking; see {@link #compact}. */
     public CompletableFuture<LogDetails> compactAsync(String log) {
-        return async(() -> compact(log));
+        return async.supply(() -> compact(log));
     }
 
     /**
@@ -171,69 +160,7 @@ abstract class ManagedLogs {
 
     /** Takes over a log without blocking; see {@link #fence}. */
     public CompletableFuture<LogInfo> fenceAsync(String log, long writerEpoch) {
-        return async(() -> fence(log, writerEpoch));
-    }
-
-    /**
-     * Stores a named position in a log, such as the next record that a consumer will read. {@link #details} returns all cursors
-     * of a log. A cursor does not keep records from being deleted.
-     *
-     * @param cursor name of the cursor, with the same rules as that of a log. A log can have 1,000
-     * @param offset 0 or more, and not beyond the end of the log
-     * @throws WalnutException.OffsetBeyondEnd if the log ends before the offset
-     * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
-     */
-    public void commitCursor(String log, String cursor, long offset) {
-        if (offset < 0) {
-            throw Errors.invalid("offset is " + offset + "; expected 0 or more");
-        }
-        admin.commitCursor(log, cursor, offset);
-    }
-
-    /** Stores a named position without blocking; see {@link #commitCursor}. */
-    public CompletableFuture<Void> commitCursorAsync(String log, String cursor, long offset) {
-        return async(() -> {
-            commitCursor(log, cursor, offset);
-            return null;
-        });
-    }
-
-    /**
-     * Takes the lease of a cursor, so that no other worker can move it. Pass the lease on with each move ({@link CursorMove#under}),
-     * and extend it in time. If this worker dies, another one can take the lease when it is over.
-     *
-     * @param owner anything that this worker recognises itself by, 1 to 255 bytes. If it had the lease already, the new one replaces
-     *     it
-     * @param duration for how long
-     * @return the lease, with the offset of the cursor
-     * @throws WalnutException.CursorLeased if another owner has the lease
-     */
-    public CursorLease leaseCursor(String log, String cursor, String owner, Duration duration) {
-        if (duration.toMillis() < 1) {
-            throw Errors.invalid("the duration is " + duration + "; expected 1 ms or more");
-        }
-        return admin.lease(log, cursor, owner, duration, 0);
-    }
-
-    /**
-     * Extends a lease from now on.
-     *
-     * @throws WalnutException.Fenced if another owner has taken the lease: leave the log to it
-     */
-    public CursorLease extend(CursorLease lease, Duration duration) {
-        if (duration.toMillis() < 1) {
-            throw Errors.invalid("the duration is " + duration + "; expected 1 ms or more");
-        }
-        return admin.lease(lease.log(), lease.cursor(), lease.owner(), duration, lease.epoch());
-    }
-
-    /** Ends a lease, so that another worker can take the cursor at once. Has no effect if another one has taken it. */
-    public void release(CursorLease lease) {
-        try {
-            CursorLease unused = admin.lease(lease.log(), lease.cursor(), lease.owner(), Duration.ZERO, lease.epoch());
-        } catch (WalnutException.Fenced e) {
-            // It is over.
-        }
+        return async.supply(() -> fence(log, writerEpoch));
     }
 
     /**
@@ -245,15 +172,9 @@ abstract class ManagedLogs {
         OpenProducerResponse unused = admin.openProducer(log, Producer.idOf(producer), true);
     }
 
-    /** Returns the position that was last stored under this name, if there is one. */
-    public OptionalLong cursor(String log, String cursor) {
-        Long offset = details(log).cursors().get(LogNames.checkCursor(cursor));
-        return offset == null ? OptionalLong.empty() : OptionalLong.of(offset);
-    }
-
-    /** Removes a named position. Has no effect if there is none. */
-    public void removeCursor(String log, String cursor) {
-        admin.commitCursor(log, cursor, -1);
+    /** Removes a producer without blocking; see {@link #removeProducer(String, String)}. */
+    public CompletableFuture<Void> removeProducerAsync(String log, String producer) {
+        return async.run(() -> removeProducer(log, producer));
     }
 
     /**
@@ -268,7 +189,7 @@ abstract class ManagedLogs {
 
     /** Finds a record by time without blocking; see {@link #offsetAt}. */
     public CompletableFuture<Long> offsetAtAsync(String log, Instant time) {
-        return async(() -> offsetAt(log, time));
+        return async.supply(() -> offsetAt(log, time));
     }
 
     /**
@@ -288,7 +209,7 @@ abstract class ManagedLogs {
 
     /** Lists logs without blocking; see {@link #list(String)}. */
     public CompletableFuture<List<LogInfo>> listAsync(String prefix) {
-        return async(() -> list(prefix));
+        return async.supply(() -> list(prefix));
     }
 
     /**
@@ -304,7 +225,7 @@ abstract class ManagedLogs {
 
     /** Seals a log without blocking; see {@link #seal}. */
     public CompletableFuture<LogInfo> sealAsync(String log) {
-        return async(() -> seal(log));
+        return async.supply(() -> seal(log));
     }
 
     /**
@@ -321,7 +242,7 @@ abstract class ManagedLogs {
 
     /** Trims a log without blocking; see {@link #trim}. */
     public CompletableFuture<LogInfo> trimAsync(String log, long beforeOffset) {
-        return async(() -> trim(log, beforeOffset));
+        return async.supply(() -> trim(log, beforeOffset));
     }
 
     /**
@@ -336,10 +257,7 @@ abstract class ManagedLogs {
 
     /** Deletes a log without blocking; see {@link #delete}. */
     public CompletableFuture<Void> deleteAsync(String log) {
-        return async(() -> {
-            delete(log);
-            return null;
-        });
+        return async.run(() -> delete(log));
     }
 
     /**
@@ -351,7 +269,7 @@ abstract class ManagedLogs {
 
     /** Returns the state of the cluster without blocking; see {@link #status()}. */
     public CompletableFuture<ClusterStatus> statusAsync() {
-        return async(() -> status());
+        return async.supply(() -> status());
     }
 
     /**
@@ -365,19 +283,6 @@ abstract class ManagedLogs {
 
     /** Returns the state of the cluster as one node sees it, without blocking; see {@link #status(String)}. */
     public CompletableFuture<ClusterStatus> statusAsync(String endpoint) {
-        return async(() -> status(endpoint));
-    }
-
-    private <T> CompletableFuture<T> async(Supplier<T> call) {
-        transport.checkOpen();
-        try {
-            return CompletableFuture.supplyAsync(call, threads);
-        } catch (RejectedExecutionException e) {
-            throw new IllegalStateException("this client is closed", e);
-        }
-    }
-
-    void endAsynchronousCalls() {
-        threads.shutdownNow();
+        return async.supply(() -> status(endpoint));
     }
 }

@@ -12,6 +12,8 @@ final class OpenBatch {
     final BatchEncoder encoder;
     private final List<Waiting> waiting = new ArrayList<>(0);
 
+    private @Nullable Deadline lingersUntil;
+
     OpenBatch(int expectedBytes) {
         encoder = new BatchEncoder(expectedBytes);
     }
@@ -25,6 +27,17 @@ final class OpenBatch {
         int size = encoder.size();
         int count = encoder.count();
         return count > 0 && size + size / count > options.batchBytes();
+    }
+
+    /** Returns how much longer this batch waits for more records. The time runs from the first call that finds a record. */
+    long lingerNanos(AppenderOptions options) {
+        if (options.linger().isZero() || encoder.count() == 0) {
+            return 0;
+        }
+        if (lingersUntil == null) {
+            lingersUntil = Deadline.in(options.linger());
+        }
+        return lingersUntil.remainingNanos();
     }
 
     /** Returns a future that completes when the record that was added last is acknowledged. */

@@ -74,13 +74,13 @@ final class OpenPipelines {
     /** Enforces deadlines, and closes idle pipelines. To be called every few milliseconds. */
     void tick() {
         ofAppenders.forEach(OpenPipelines::tick);
-        for (String log : shared.keySet()) {
-            AppendPipeline pipeline =
-                    shared.computeIfPresent(log, (name, open) -> open.closeIfIdle(MAX_IDLE_NANOS) ? null : open);
-            if (pipeline != null) {
+        shared.forEach((log, pipeline) -> {
+            if (pipeline.closeIfIdle(MAX_IDLE_NANOS)) {
+                shared.remove(log, pipeline);
+            } else {
                 tick(pipeline);
             }
-        }
+        });
     }
 
     /** A defect in one pipeline fails only its own appends: it must not end the timer task that enforces all deadlines. */
@@ -96,7 +96,7 @@ final class OpenPipelines {
     void close() {
         shared.values().forEach(AppendPipeline::close);
         for (AppendPipeline pipeline : ofAppenders) {
-            if (!pipeline.isIdle()) {
+            if (!pipeline.isIdle() || pipeline.hasAlarm()) {
                 LOG.warn(
                         "log={}: the client was closed before its appender; records not yet acknowledged may be lost",
                         pipeline.log());

@@ -11,14 +11,16 @@ final class Outbox {
     private final AppendPipeline pipeline;
     private final AppenderOptions options;
     private final Consumer<@Nullable Appended> onEnded;
+    private AppendCondition condition;
     private OpenBatch open = new OpenBatch(SMALLEST_BUFFER_BYTES);
     private CompletableFuture<Appended> lastSent = CompletableFuture.completedFuture(null);
 
-    /** @param onEnded called without the lock when a batch has ended, with null if it failed */
+    /** @param onEnded called without the lock when a batch has ended, with null if it failed or a linger is over */
     Outbox(AppendPipeline pipeline, AppenderOptions options, Consumer<@Nullable Appended> onEnded) {
         this.pipeline = pipeline;
         this.options = options;
         this.onEnded = onEnded;
+        this.condition = options.condition();
     }
 
     OpenBatch open() {
@@ -39,8 +41,11 @@ final class Outbox {
 
     /** Sends the open batch if waiting for another record would only delay it. */
     void sendIfDue() {
-        if (open.isFull(options) || pipeline.isIdle()) {
+        long lingerNanos = open.lingerNanos(options);
+        if (open.isFull(options) || (lingerNanos <= 0 && pipeline.isIdle())) {
             boolean unused = sendIfRoom();
+        } else if (lingerNanos > 0) {
+            pipeline.setAlarm(lingerNanos, () -> onEnded.accept(null));
         }
     }
 
@@ -62,7 +67,7 @@ final class Outbox {
     /** Hands a batch to the pipeline. Returns null if that does not take it. */
     @Nullable
     CompletableFuture<Appended> offer(OpenBatch full) {
-        PendingBatch batch = new PendingBatch(full.encoder.finish(), AppendCondition.NONE, pipeline.newDeadline());
+        PendingBatch batch = new PendingBatch(full.encoder.finish(), condition, pipeline.newDeadline());
         // Attached before the batch is sent. If the batch had already ended, this function would run here, with the
         // lock held.
         CompletableFuture<Appended> future = batch.future.whenComplete((appended, failure) -> {
@@ -73,6 +78,7 @@ final class Outbox {
             return null;
         }
         lastSent = future;
+        condition = condition.after(batch.batch.getCount());
         // A copy, because a caller may complete or cancel it, which must not affect the threads that wait for lastSent.
         return future.copy();
     }

@@ -1,6 +1,5 @@
 package io.walnut.client;
 
-import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ErrorDetail;
@@ -112,15 +111,10 @@ final class ProducerSession {
             stream = open;
         }
         for (PendingBatch batch = pending.nextToSend(); batch != null; batch = pending.nextToSend()) {
-            AppendRequest.Builder request = AppendRequest.newBuilder()
-                    .setLog(log)
-                    .setBatch(batch.batch)
+            open.send(batch.condition
+                    .request(log, batch.batch)
                     .setProducer(pending.stamp(batch))
-                    .setWriterEpoch(batch.condition.writerEpoch());
-            if (batch.condition.endOffset() != AppendCondition.ANYWHERE) {
-                request.setExpectedOffset(batch.condition.endOffset());
-            }
-            open.send(request.build());
+                    .build());
         }
     }
 

@@ -8,7 +8,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides which node gets the next call: the one believed to lead, or else each known node in turn. Learns addresses from
- * redirects and from the members that the cluster lists. Thread-safe.
+ * redirects and from the members that the cluster lists. Thread-safe. It logs only outside its monitor, because logging can
+ * block, which would pin a virtual thread before Java 24.
  */
 final class Router {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
@@ -57,11 +58,16 @@ final class Router {
     }
 
     /** Notes that the node has served a call, so that the next calls go there too. */
-    synchronized void leads(String endpoint) {
-        if (!endpoint.equals(leader)) {
+    void leads(String endpoint) {
+        if (setLeader(endpoint)) {
             LOG.info("endpoint={}: calls now go to this node", endpoint);
-            leader = endpoint;
         }
+    }
+
+    private synchronized boolean setLeader(String endpoint) {
+        boolean isNew = !endpoint.equals(leader);
+        leader = endpoint;
+        return isNew;
     }
 
     /**
@@ -70,25 +76,36 @@ final class Router {
      * @param advertisedLeader address of the leader according to the node; empty if it named none
      * @return whether the node named a leader that this client did not know of, so that the next attempt can follow at once
      */
-    synchronized boolean failed(String endpoint, String advertisedLeader, WalnutException why) {
-        String named = advertised.endpointOf(Endpoints.normalOrEmpty(advertisedLeader), endpoint);
+    boolean failed(String endpoint, String advertisedLeader, WalnutException why) {
+        String named;
+        synchronized (this) {
+            named = advertised.endpointOf(Endpoints.normalOrEmpty(advertisedLeader), endpoint);
+        }
         if (!named.isEmpty() && !named.equals(endpoint)) {
             learn(named);
-            boolean isNew = !named.equals(leader);
+            boolean isNew = setLeader(named);
             if (isNew) {
                 LOG.info("endpoint={}: calls now go to this node, the leader according to {}", named, endpoint);
             }
-            leader = named;
+
             return isNew;
         }
-        if (endpoint.equals(leader)) {
+        if (leave(endpoint)) {
             LOG.info("endpoint={}: calls no longer go to this node: {}", endpoint, why.getMessage());
+        }
+        return false;
+    }
+
+    /** Turns away from a node, and returns whether it was believed to lead. */
+    private synchronized boolean leave(String endpoint) {
+        boolean led = endpoint.equals(leader);
+        if (led) {
             leader = null;
         }
         if (endpoints.get(next % endpoints.size()).equals(endpoint) || leader == null) {
             next = (next + 1) % endpoints.size();
         }
-        return false;
+        return led;
     }
 
     /** Adds the address that a member advertises, unless it is known already or cannot be connected to. */

@@ -21,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import jdk.net.ExtendedSocketOptions;
@@ -50,6 +51,7 @@ final class Transport implements AutoCloseable {
     private final Predicate<HostPort> isSilent;
     private final List<ClientInterceptor> interceptors;
     private final ConcurrentMap<String, ManagedChannel> channels = new ConcurrentHashMap<>();
+    private final ReentrantLock opening = new ReentrantLock();
     private final Set<String> failed = ConcurrentHashMap.newKeySet();
     /** When each endpoint was last found to accept connections but to send nothing. Removed when it sends something. */
     private final ConcurrentMap<String, Long> silent = new ConcurrentHashMap<>();
@@ -143,7 +145,10 @@ final class Transport implements AutoCloseable {
             if (!wasJustSilent(endpoint)) {
                 forgetShutDown(endpoint);
             }
-            channel = channels.computeIfAbsent(endpoint, this::open);
+            channel = channels.get(endpoint);
+            if (channel == null) {
+                channel = open(endpoint);
+            }
         } catch (IllegalArgumentException e) {
             throw Errors.unavailable("'" + endpoint + "' is not an address to connect to: " + e.getMessage(), e);
         }
@@ -170,10 +175,20 @@ final class Transport implements AutoCloseable {
         channels.computeIfPresent(endpoint, (address, channel) -> channel.isShutdown() ? null : channel);
     }
 
+    /** Opening can block, so it must not happen in a monitor of the map, which would pin virtual threads before Java 24. */
     private ManagedChannel open(String endpoint) {
-        ManagedChannel channel = open.apply(endpoint);
-        watch(endpoint, channel, channel.getState(false));
-        return channel;
+        opening.lock();
+        try {
+            ManagedChannel channel = channels.get(endpoint);
+            if (channel == null) {
+                channel = open.apply(endpoint);
+                watch(endpoint, channel, channel.getState(false));
+                channels.put(endpoint, channel);
+            }
+            return channel;
+        } finally {
+            opening.unlock();
+        }
     }
 
     /** Logs one line for each connection that is made or lost. */

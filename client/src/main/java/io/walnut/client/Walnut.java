@@ -5,11 +5,10 @@ import io.grpc.ManagedChannel;
 import io.walnut.protocol.v1.OpenProducerResponse;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -46,25 +45,24 @@ import java.util.function.Supplier;
  * retryable failures ends.
  *
  * <p><b>Asynchronous variants.</b> A method whose name ends in {@code Async} does the same as the one without the suffix. Its
- * future fails with the exception that the other method throws, but never with {@code Interrupted}.
+ * future fails with the exception that the other method throws, but never with {@code Interrupted}. Apart from {@code appendAsync},
+ * which needs no thread, 64 such calls run at a time, in any order. Others wait for their turn for up to one more deadline.
  *
  * <p><b>Closing.</b> After {@link #close}, every other method throws {@link IllegalStateException}.
  */
-public final class Walnut extends ManagedLogs implements AutoCloseable {
+public final class Walnut extends ConsumedLogs implements AutoCloseable {
     private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
     private static final Duration LONGEST_DEADLINE = Duration.ofDays(36_500);
     private static final long TICK_MS = 20;
 
-    private final ClusterAccess cluster;
     private final OpenPipelines pipelines;
     private final AtomicAppends atomicAppends;
-    private final Set<LogReader> readers = ConcurrentHashMap.newKeySet();
     private final ScheduledExecutorService timer =
-            Executors.newSingleThreadScheduledExecutor(daemons("walnut-client-timer"));
+            Executors.newSingleThreadScheduledExecutor(Threads.daemons("walnut-client-timer"));
 
     private Walnut(ClusterAccess cluster) {
         super(cluster);
-        this.cluster = cluster;
+
         this.pipelines = new OpenPipelines(cluster, timer);
         this.atomicAppends = new AtomicAppends(cluster);
         ScheduledFuture<?> unused =
@@ -316,53 +314,14 @@ public final class Walnut extends ManagedLogs implements AutoCloseable {
     }
 
     /**
-     * Reads the records from an offset up to the current end of the log.
+     * Returns a builder of a {@link Worker} that shares logs with the other workers of a group.
      *
-     * @param log name of the log
-     * @param fromOffset offset of the first record to read, 0 or more; may be the end of the log
-     * @return a reader, which connects when the first record is taken from it and reports errors then
-     * @throws IllegalArgumentException if the offset is negative
+     * @param group name of the group, and of its cursor in each log
+     * @param logs the same for all workers of the group
      */
-    public LogReader read(String log, long fromOffset) {
-        return read(log, ReadOptions.from(fromOffset));
-    }
-
-    /**
-     * Reads records up to the current end of the log, with options such as a maximum number of records.
-     *
-     * @return a reader, which connects when the first record is taken from it and reports errors then
-     */
-    public LogReader read(String log, ReadOptions options) {
-        return reader(log, options, false);
-    }
-
-    /**
-     * Reads the records from an offset on, and then waits for new ones. The reader ends when it is closed or when the log is
-     * sealed.
-     *
-     * @param log name of the log
-     * @param fromOffset offset of the first record to read, 0 or more; may be the end of the log
-     * @return a reader, which connects when the first record is taken from it and reports errors then
-     * @throws IllegalArgumentException if the offset is negative
-     */
-    public LogReader tail(String log, long fromOffset) {
-        return tail(log, ReadOptions.from(fromOffset));
-    }
-
-    /**
-     * Reads records and waits for new ones like {@link #tail(String, long)}, with options such as a maximum number of records.
-     *
-     * @return a reader, which connects when the first record is taken from it and reports errors then
-     */
-    public LogReader tail(String log, ReadOptions options) {
-        return reader(log, options, true);
-    }
-
-    private LogReader reader(String log, ReadOptions options, boolean tail) {
+    public Worker.Builder worker(String group, Collection<String> logs) {
         cluster.transport().checkOpen();
-        LogReader reader = new LogReader(LogNames.check(log), options, tail, cluster, readers::remove);
-        readers.add(reader);
-        return reader;
+        return new Worker.Builder(this, group, logs);
     }
 
     /** Returns the number of nodes that this client knows, given or learnt. */
@@ -382,11 +341,11 @@ public final class Walnut extends ManagedLogs implements AutoCloseable {
     public void close() {
         cluster.transport().refuse();
         pipelines.close();
-        readers.forEach(LogReader::clientClosed);
+        closeReaders();
         timer.shutdownNow();
         // Again, for an append that began before refuse() and whose retry the timer has just dropped.
         pipelines.close();
-        endAsynchronousCalls();
+        async.close();
         cluster.transport().close();
     }
 }

@@ -1,0 +1,232 @@
+package io.walnut.client;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One of several workers, in any processes, that share a set of logs. Obtained from {@link Walnut#worker}.
+ *
+ * <pre>{@code
+ * Worker worker = walnut.worker("billing", List.of("orders/0", "orders/1"))
+ *         .start((log, orders) -> orders.stream().map(order -> LogAppend.to("invoices", invoice(order))).toList());
+ * }</pre>
+ *
+ * <p>Each worker leases the group's cursor in an even share of the logs. It stores the results of its handler together with the
+ * move of the cursor, so each record has its results appended exactly once. The handler itself can see a record again after a
+ * failure. When a worker dies, the others take over its logs once its leases have expired. Thread-safe.
+ */
+public final class Worker implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+
+    /** Processes records. It is called for several logs at the same time, each in a thread of its own, which it may block. */
+    @FunctionalInterface
+    public interface Handler {
+        /**
+         * Returns what to append for these records. If it throws, nothing is stored, and the records are delivered again.
+         *
+         * @param records one or more records of the log, in order
+         * @return may be empty. Appends to the same log are joined, and must have the same condition
+         */
+        List<LogAppend> process(String log, List<StoredRecord> records) throws Exception;
+    }
+
+    /** Builds a {@link Worker}. Not thread-safe. */
+    public static final class Builder {
+        private final Walnut walnut;
+        private final String group;
+        private final Set<String> logs;
+        private Duration lease = Duration.ofSeconds(15);
+        private int maxRecords = 100;
+        private BiConsumer<String, Exception> onFailure;
+
+        Builder(Walnut walnut, String group, Collection<String> logs) {
+            if (logs.isEmpty()) {
+                throw new IllegalArgumentException("group '" + group + "' has no logs; expected 1 or more");
+            }
+            logs.forEach(LogNames::check);
+            this.walnut = walnut;
+            this.group = LogNames.checkCursor(group);
+            this.logs = Set.copyOf(logs);
+            this.onFailure =
+                    (log, failure) -> LOG.warn("group={} log={}: continuing after a failure", group, log, failure);
+        }
+
+        /** Sets how long the logs of a dead worker stay leased, from 100 ms to a day. The default is 15 s. */
+        public Builder lease(Duration duration) {
+            if (duration.compareTo(Duration.ofMillis(100)) < 0 || duration.compareTo(Duration.ofDays(1)) > 0) {
+                throw new IllegalArgumentException("the lease is " + duration + "; expected 100 ms to 1 day");
+            }
+            lease = duration;
+            return this;
+        }
+
+        /** Sets how many records the handler gets at most. Their results must fit into one append. The default is 100. */
+        public Builder maxRecords(int records) {
+            if (records < 1) {
+                throw new IllegalArgumentException("maxRecords is " + records + "; expected 1 or more");
+            }
+            maxRecords = records;
+            return this;
+        }
+
+        /**
+         * Sets a listener for failures, which gets the name of the log as well. By default they are logged. The worker tries again
+         * after each failure, except after {@link WalnutException.OffsetTrimmed}, where it continues at the start of the log.
+         */
+        public Builder onFailure(BiConsumer<String, Exception> listener) {
+            onFailure = Objects.requireNonNull(listener, "listener");
+            return this;
+        }
+
+        /** Starts a worker, and returns at once. Its threads do not keep the program alive. */
+        public Worker start(Handler handler) {
+            Worker worker = new Worker(this, Objects.requireNonNull(handler, "handler"));
+            worker.thread.start();
+            return worker;
+        }
+    }
+
+    private final Walnut walnut;
+    private final String group;
+    private final Set<String> logs;
+    private final Duration lease;
+    private final int maxRecords;
+    private final BiConsumer<String, Exception> onFailure;
+    private final Handler handler;
+    private final WorkerRoster roster;
+    private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
+    private final CountDownLatch closing = new CountDownLatch(1);
+
+    /** Not virtual, so that busy handlers cannot keep it from extending their leases. */
+    private final Thread thread = Threads.daemons("walnut-worker").newThread(this::run);
+
+    private Worker(Builder settings, Handler handler) {
+        this.walnut = settings.walnut;
+        this.group = settings.group;
+        this.logs = settings.logs;
+        this.lease = settings.lease;
+        this.maxRecords = settings.maxRecords;
+        this.onFailure = settings.onFailure;
+        this.handler = handler;
+        this.roster = new WorkerRoster(walnut, group, lease);
+    }
+
+    /** Returns the name under which this worker owns leases: the id of its process and a random part. */
+    public String name() {
+        return roster.name();
+    }
+
+    /** Returns the logs that this worker is working on, sorted by name. */
+    public Set<String> logs() {
+        Set<String> names = new TreeSet<>();
+        working().forEach(log -> names.add(log.name()));
+        return Collections.unmodifiableSet(names);
+    }
+
+    private List<LeasedLog> working() {
+        return leased.values().stream().filter(LeasedLog::isWorking).toList();
+    }
+
+    private void run() {
+        try {
+            Deadline round;
+            do {
+                round = Deadline.in(lease.dividedBy(3));
+                try {
+                    balance(round);
+                } catch (RuntimeException e) {
+                    report(roster.log(), e);
+                }
+            } while (!closing.await(round.remainingNanos(), TimeUnit.NANOSECONDS) && !isClientClosed());
+            leased.values().forEach(LeasedLog::stop);
+            Deadline end = Deadline.in(lease);
+            for (LeasedLog log : leased.values()) {
+                log.awaitEnd(end);
+            }
+            roster.leave();
+        } catch (InterruptedException | RuntimeException e) {
+            leased.values().forEach(LeasedLog::stop);
+            report(roster.log(), e);
+        }
+    }
+
+    /** Extends the leases, and gives up or takes logs until this worker has its share. */
+    private void balance(Deadline round) {
+        leased.values().removeIf(LeasedLog::hasEnded);
+        CompletableFuture.allOf(working().stream().map(log -> log.extend(lease)).toArray(CompletableFuture<?>[]::new))
+                .join();
+        int share = roster.renewAndShare(logs.size());
+        List<LeasedLog> working = working();
+        working.stream().skip(share).forEach(LeasedLog::stop);
+
+        int missing = share - working.size();
+        List<String> others = new ArrayList<>(logs);
+        others.removeAll(leased.keySet());
+        // Otherwise all workers would compete for the same logs, and a short round would never reach the last ones.
+        Collections.shuffle(others);
+        for (int i = 0; i < others.size() && missing > 0 && closing.getCount() > 0; i++) {
+            missing -= take(others.get(i)) ? 1 : 0;
+            if (round.passed()) {
+                return;
+            }
+        }
+    }
+
+    private boolean take(String log) {
+        try {
+            CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
+            LeasedLog work = new LeasedLog(walnut, taken, handler, maxRecords, failure -> report(log, failure));
+            leased.put(log, work);
+            work.start();
+            return true;
+        } catch (WalnutException.CursorLeased e) {
+            return false;
+        } catch (WalnutException e) {
+            report(log, e);
+            return false;
+        }
+    }
+
+    private boolean isClientClosed() {
+        return walnut.cluster.transport().isClosed();
+    }
+
+    private void report(String log, Exception failure) {
+        try {
+            if (!isClientClosed()) {
+                onFailure.accept(log, failure);
+            }
+        } catch (RuntimeException e) {
+            LOG.warn("group={} log={}: the listener for failures threw an exception", group, log, e);
+        }
+    }
+
+    /**
+     * Lets running handlers finish, and hands the logs over to the other workers. Waits for that no longer than a lease lasts, or
+     * until the thread is interrupted. Close a worker before its client; otherwise the others must wait for its leases to expire.
+     */
+    @Override
+    public void close() {
+        closing.countDown();
+        leased.values().forEach(LeasedLog::stop);
+        try {
+            thread.join(lease.toMillis());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}
