@@ -103,7 +103,13 @@ class LogVerbsTest {
                         .get("lag")
                         .asLong())
                 .isEqualTo(2);
-        assertThat(json(walnut("cursor", "ls", "read"))).hasSize(1);
+        assertThat(json(walnut("cursor", "ls", "read"))).singleElement().satisfies(cursor -> {
+            assertThat(cursor.get("moved").asText()).endsWith("Z");
+            assertThat(cursor.get("lease_owner").isNull()).isTrue();
+        });
+        walnut("cursor", "set", "read", "billing", "2", "--expect", "0")
+                .expect(6)
+                .says("is at 1, expected 0");
         walnut("cursor", "set", "read", "billing", "9").expect(6).says("ends at 3");
         walnut("cursor", "rm", "read", "billing").expect(0);
         assertThat(json(walnut("cursor", "ls", "read"))).isEmpty();

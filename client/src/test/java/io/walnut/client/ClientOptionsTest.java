@@ -1,0 +1,138 @@
+package io.walnut.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.walnut.client.FakeCluster.Fault;
+import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.protocol.v1.ErrorDetail;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Linger, interceptors, hints to wait, and the bounds of asynchronous calls. */
+class ClientOptionsTest {
+    private static final Record RECORD = Record.of(new byte[10]);
+    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final AppenderOptions LINGERING = AppenderOptions.defaults().withLinger(Duration.ofMinutes(1));
+
+    private final FakeCluster cluster = new FakeCluster(1);
+    private final Walnut client = cluster.client().build();
+
+    @BeforeEach
+    void create() {
+        client.createLog("log");
+    }
+
+    @AfterEach
+    void close() {
+        client.close();
+        cluster.close();
+    }
+
+    @Test
+    void aLingeringBatchIsSentWhenItIsFullOrFlushed() {
+        List<Long> batches = new CopyOnWriteArrayList<>();
+        try (Appender appender =
+                client.appender("log", LINGERING.withBatchBytes(45), batch -> batches.add(batch.count()))) {
+            for (int i = 0; i < 5; i++) {
+                appender.add(RECORD);
+            }
+            appender.flush();
+            assertThat(batches).containsExactly(3L, 2L);
+        }
+    }
+
+    @Test
+    void eachBatchIsSentWhenItsOwnLingerIsOver() {
+        Duration linger = Duration.ofMillis(100);
+        try (Appender appender = client.appender("log", LINGERING.withLinger(linger))) {
+            appender.add(RECORD);
+            appender.flush();
+            long from = System.nanoTime();
+            assertThat(appender.addAsync(RECORD)).succeedsWithin(PATIENCE);
+            assertThat(System.nanoTime() - from).isGreaterThanOrEqualTo(linger.toNanos());
+        }
+    }
+
+    @Test
+    void closingTheClientFailsLingeringRecords() {
+        Appender appender = client.appender("log", LINGERING);
+        CompletableFuture<Appended> lingering = appender.addAsync(RECORD);
+        client.close();
+        assertThat(lingering).isCompletedExceptionally();
+        assertThatThrownBy(appender::close).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void aRetryWaitsAsLongAsTheNodeAsks() {
+        AtomicInteger attempts = new AtomicInteger();
+        cluster.refuseWith(ErrorDetail.newBuilder()
+                .setCode(ErrorCode.ERROR_CODE_OVERLOADED)
+                .setRetryAfterMs(60_000)
+                .build());
+        cluster.fault(request -> attempts.incrementAndGet() == 1 ? Fault.REFUSE : Fault.NONE);
+        try (Walnut hasty = cluster.client().deadline(Duration.ofSeconds(1)).build()) {
+            assertThatExceptionOfType(WalnutException.Overloaded.class)
+                    .isThrownBy(() -> hasty.append("log", RECORD))
+                    .satisfies(refused -> assertThat(refused.retryAfter()).hasMinutes(1));
+        }
+        assertThat(attempts).hasValue(1);
+    }
+
+    @Test
+    void anInterceptorSeesCallsWithTheClientId() {
+        Set<String> seen = ConcurrentHashMap.newKeySet();
+        ClientInterceptor recorder = new ClientInterceptor() {
+            @Override
+            public <Q, R> ClientCall<Q, R> interceptCall(
+                    MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+                return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
+                    @Override
+                    public void start(Listener<R> listener, Metadata headers) {
+                        seen.add(method.getBareMethodName() + " "
+                                + headers.get(Metadata.Key.of("walnut-client-id", Metadata.ASCII_STRING_MARSHALLER)));
+                        super.start(listener, headers);
+                    }
+                };
+            }
+        };
+        try (Walnut named =
+                cluster.client().clientId("shop").interceptor(recorder).build()) {
+            named.append("log", RECORD);
+            named.describe("log");
+            named.read("log", 0).next();
+        }
+        assertThat(seen).contains("AppendStream shop", "DescribeLog shop", "Read shop");
+        assertThatThrownBy(() -> Walnut.builder().clientId("a b")).hasMessageContainingAll("'a b'", "expected 1 to 64");
+    }
+
+    @Test
+    void asynchronousCallsAreBoundedAndAllEndWithTheClient() {
+        cluster.silence("n1:7420");
+        CompletableFuture<?>[] calls = Stream.generate(() -> client.describeAsync("log"))
+                .limit(AsyncCalls.MAX_RUNNING + AsyncCalls.MAX_WAITING)
+                .toArray(CompletableFuture<?>[]::new);
+        assertThat(calls).noneMatch(CompletableFuture::isDone);
+        assertThatThrownBy(client.describeAsync("log")::join).hasCauseInstanceOf(WalnutException.Overloaded.class);
+        client.close();
+        assertThat(CompletableFuture.allOf(calls)).failsWithin(PATIENCE).withThrowableOfType(ExecutionException.class);
+    }
+}

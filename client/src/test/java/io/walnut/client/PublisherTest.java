@@ -1,0 +1,115 @@
+package io.walnut.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.lang.reflect.Method;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.Flow;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.reactivestreams.FlowAdapters;
+import org.reactivestreams.tck.TestEnvironment;
+import org.reactivestreams.tck.flow.FlowPublisherVerification;
+
+class PublisherTest {
+    private static final int RECORDS = 1_000;
+
+    private final FakeCluster cluster = new FakeCluster(1);
+    private final Walnut client = cluster.client().build();
+
+    @BeforeEach
+    void fill() {
+        client.createLog("log");
+        client.append(
+                "log", Collections.nCopies(RECORDS, Record.of(new byte[1])).toArray(Record[]::new));
+    }
+
+    @AfterEach
+    void close() {
+        client.close();
+        cluster.close();
+    }
+
+    @TestFactory
+    Stream<DynamicTest> aReadPassesTheReactiveStreamsTck() {
+        return rules(false);
+    }
+
+    @TestFactory
+    Stream<DynamicTest> aTailPassesTheReactiveStreamsTck() {
+        client.seal("log");
+        return rules(true);
+    }
+
+    /** The TCK is written for TestNG. Run like this, a rule that it skips fails, even an optional one. */
+    private Stream<DynamicTest> rules(boolean tail) {
+        List<Method> rules = Stream.of(FlowPublisherVerification.class.getMethods())
+                .filter(method -> method.getName().matches("(required|optional|stochastic)_.*"))
+                .sorted(Comparator.comparing(Method::getName))
+                .toList();
+        assertThat(rules).hasSize(31);
+        return rules.stream()
+                .map(rule -> DynamicTest.dynamicTest(rule.getName(), () -> rule.invoke(verification(tail))));
+    }
+
+    private FlowPublisherVerification<Long> verification(boolean tail) {
+        return new FlowPublisherVerification<>(new TestEnvironment(10_000, 30, 20), 1_000) {
+            @Override
+            public Flow.Publisher<Long> createFlowPublisher(long elements) {
+                // The one rule that asks for more records cancels after a few.
+                return publisher("log", ReadOptions.from(Math.max(0, RECORDS - elements)));
+            }
+
+            @Override
+            public Flow.Publisher<Long> createFailedFlowPublisher() {
+                return publisher("missing", ReadOptions.from(0));
+            }
+
+            private Flow.Publisher<Long> publisher(String log, ReadOptions options) {
+                var records = tail ? client.tailPublisher(log, options) : client.readPublisher(log, options);
+                return subscriber -> records.subscribe(subscriber == null ? null : new Offsets(subscriber));
+            }
+        };
+    }
+
+    @Test
+    void aTailPublishesNewRecordsUntilTheClientIsClosed() throws Exception {
+        var subscriber = new TestEnvironment(10_000, 30, 20)
+                .newManualSubscriber(FlowAdapters.toPublisher(client.tailPublisher("log", ReadOptions.from(RECORDS))));
+        subscriber.request(1);
+        subscriber.expectNone();
+        client.append("log", Record.of(new byte[1]), Record.of(new byte[1]));
+        assertThat(subscriber.nextElement().offset()).isEqualTo(RECORDS);
+        client.close();
+        assertThat(subscriber.expectError(IllegalStateException.class)).hasMessageContaining("client is closed");
+    }
+
+    /** Passes every signal on, with offsets in place of records, which the TCK could not compare. */
+    private record Offsets(Flow.Subscriber<? super Long> next) implements Flow.Subscriber<StoredRecord> {
+        @Override
+        public void onSubscribe(Flow.Subscription subscription) {
+            next.onSubscribe(subscription);
+        }
+
+        @Override
+        public void onNext(StoredRecord record) {
+            next.onNext(record.offset());
+        }
+
+        @Override
+        public void onError(Throwable failure) {
+            next.onError(failure);
+        }
+
+        @Override
+        public void onComplete() {
+            next.onComplete();
+        }
+    }
+}
