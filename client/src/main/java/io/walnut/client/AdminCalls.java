@@ -63,7 +63,7 @@ final class AdminCalls {
         return describe(log, cluster.newDeadline());
     }
 
-    private LogInfo describe(String log, Deadline end) {
+    LogInfo describe(String log, Deadline end) {
         DescribeLogRequest request = describeRequest(log, ReadConsistency.READ_CONSISTENCY_LINEARIZABLE);
         return LogInfo.of(
                 caller.call(LogServiceGrpc.getDescribeLogMethod(), request, end).getLog());
@@ -160,12 +160,13 @@ final class AdminCalls {
                 log, cursor, owner, answer.getEpoch(), Instant.ofEpochMilli(answer.getExpiresMs()), answer.getOffset());
     }
 
-    OpenProducerResponse openProducer(String log, long producerId, boolean remove) {
+    OpenProducerResponse openProducer(String log, long producerId, int epoch, boolean remove) {
         Deadline end = cluster.newDeadline();
         OpenProducerRequest request = OpenProducerRequest.newBuilder()
                 .setLog(log)
                 .setLogId(describe(log, end).id())
                 .setProducerId(producerId)
+                .setEpoch(epoch)
                 .setRemove(remove)
                 .build();
         return caller.call(LogServiceGrpc.getOpenProducerMethod(), request, end);

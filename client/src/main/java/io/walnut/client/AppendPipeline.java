@@ -2,7 +2,7 @@ package io.walnut.client;
 
 import io.walnut.client.ProducerSession.AfterFailure;
 import io.walnut.protocol.v1.AppendStreamResponse;
-import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.ProducerStamp;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
@@ -57,29 +57,27 @@ final class AppendPipeline implements AppendCall.Listener {
     /**
      * Takes a batch. Blocks until there is room for it in flight.
      *
-     * @param end deadline of the batch, the wait for room included; it may be earlier than that of a batch before it
-     * @return null if the pipeline has been closed
+     * @param batch its deadline includes the wait for room, and may be earlier than that of a batch before it
+     * @return false if the pipeline has been closed
      * @throws WalnutException the failure that has stopped this pipeline; Overloaded if there was no room by the deadline;
      *     Interrupted if the thread was interrupted while it waited
      */
-    @Nullable
-    CompletableFuture<Appended> submit(EncodedBatch batch, AppendCondition condition, Deadline end) {
+    boolean submit(PendingBatch batch) {
         lock.lock();
         try {
-            int bytes = batch.getRecords().size();
+            int bytes = batch.bytes();
             if (!waitingForRoom.isEmpty() || !needsNoWait(bytes)) {
-                awaitRoom(waitingForRoom, () -> needsNoWait(bytes), end);
+                awaitRoom(waitingForRoom, () -> needsNoWait(bytes), batch.deadline);
             }
             if (closed) {
-                return null;
+                return false;
             }
             WalnutException failed = session.failure();
             if (failed != null) {
                 throw failed;
             }
-            PendingBatch added = new PendingBatch(batch, condition, end);
-            session.add(added);
-            return added.future;
+            session.add(batch);
+            return true;
         } finally {
             if (needsNoWait(0)) {
                 waitingForRoom.changed();
@@ -166,6 +164,15 @@ final class AppendPipeline implements AppendCall.Listener {
     /** Returns the number of records that the producer appended before it was opened. */
     long resumedAt() {
         return pending.resumedAt();
+    }
+
+    /** Returns how many records of an appender were appended. The caller has closed this pipeline, so it no longer changes. */
+    long resolve() {
+        ProducerStamp failed = pending.firstFailed();
+        if (failed == null || !pending.isUnsettled()) {
+            return pending.acknowledgedRecords();
+        }
+        return pending.acknowledgedRecords() + new Attempts(log, failed).resolve(cluster, newDeadline());
     }
 
     String log() {

@@ -7,6 +7,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,8 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A record is safe once it is acknowledged, that is, synced to the disks of a majority of the nodes. To wait for that, call
  * {@link #flush} or {@link #close}, or use the future of {@link #addAsync}. Retries never duplicate a record. If a batch fails
  * for good, the appender stops, and all later calls throw that failure. The acknowledged records are then a prefix of those
- * added, without a gap. Later records may have been appended; the first acknowledgement of the next appender
- * that the same client opens on the log settles whether they were.
+ * added, without a gap. Later records may have been appended; {@link #resolve} settles whether they were.
  *
  * <p>An appender is thread-safe. Always close it: otherwise records may be lost, and failures go unnoticed.
  */
@@ -110,13 +110,7 @@ public final class Appender implements AutoCloseable {
         add(value, 0, value.length);
     }
 
-    /**
-     * Adds a record with only a value, like {@link #add(Record)}. The bytes are copied.
-     *
-     * @param source array that contains the value
-     * @param from index of the first byte of the value
-     * @param length number of bytes
-     */
+    /** Adds a record whose value is {@code length} bytes of an array, like {@link #add(Record)}. The bytes are copied. */
     public void add(byte[] source, int from, int length) {
         // First, because a failure while the record is being encoded would leave a part of it in the batch.
         int unused = Objects.checkFromIndexSize(from, length, source.length);
@@ -168,13 +162,7 @@ public final class Appender implements AutoCloseable {
      * @throws IllegalStateException if this appender or its client is closed
      */
     public void flush() {
-        OpenBatch added;
-        lock.lock();
-        try {
-            added = outbox.open();
-        } finally {
-            lock.unlock();
-        }
+        OpenBatch added = locked(outbox::open);
         awaitAcknowledged(this::check, () -> outbox.open() != added || outbox.sendIfRoom(), true);
     }
 
@@ -210,16 +198,13 @@ public final class Appender implements AutoCloseable {
      * {@link #flush}, this method does not wait.
      */
     public boolean settled() {
-        lock.lock();
-        try {
+        return locked(() -> {
             WalnutException failure = pipeline.failure();
             return !abandoned
                     && pipeline.isIdle()
                     && (failure != null || outbox.open().encoder.count() == 0)
                     && (failure == null || !failure.mayHaveBeenApplied());
-        } finally {
-            lock.unlock();
-        }
+        });
     }
 
     /** Returns how many records earlier appenders of the same producer have appended ({@link Walnut#resume}). */
@@ -284,6 +269,15 @@ public final class Appender implements AutoCloseable {
         end();
     }
 
+    /**
+     * Ends this appender like {@link #abort}, and returns how many of its records were appended. These are the first ones added;
+     * the others never will be. Fails like {@link Walnut#resolve}, and may be repeated.
+     */
+    public long resolve() {
+        abort();
+        return pipeline.resolve();
+    }
+
     private void end() {
         pipeline.close();
         onClose.run();
@@ -292,14 +286,16 @@ public final class Appender implements AutoCloseable {
 
     /** Fails the records of the open batch, which will never be sent. */
     private void failOpen(WalnutException cause) {
-        OpenBatch unsent;
+        locked(outbox::replaceOpen).ended(null, cause);
+    }
+
+    private <T> T locked(Supplier<T> action) {
         lock.lock();
         try {
-            unsent = outbox.replaceOpen();
+            return action.get();
         } finally {
             lock.unlock();
         }
-        unsent.ended(null, cause);
     }
 
     private void check() {

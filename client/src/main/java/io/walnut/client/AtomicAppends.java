@@ -5,39 +5,49 @@ import io.walnut.protocol.v1.AppendAllResponse;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ProducerStamp;
-import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.LinkedBlockingDeque;
 
 /**
  * Appends to several logs at once. Each call has a producer for itself, so that its retries are recognised; producers are reused,
  * because a log remembers only 10,000 of them. Thread-safe.
  */
 final class AtomicAppends {
-    private final Caller caller;
-    private final ArrayDeque<Sequences> idle = new ArrayDeque<>();
+    private static final int MAX_IDLE_PRODUCERS = 1_024;
+    private static final int MAX_LOGS_PER_PRODUCER = 256;
 
-    AtomicAppends(ClusterAccess cluster) {
+    private final ClusterAccess cluster;
+    private final Caller caller;
+    private final AdminCalls admin;
+    private final LinkedBlockingDeque<Stamps> idle = new LinkedBlockingDeque<>(MAX_IDLE_PRODUCERS);
+
+    AtomicAppends(ClusterAccess cluster, AdminCalls admin) {
+        this.cluster = cluster;
         this.caller = new Caller(cluster);
+        this.admin = admin;
     }
 
-    /** A producer, and the number of records that it has appended to each log in its epoch. */
-    private static final class Sequences {
+    /** A producer, and the stamp of its next batch in each log. */
+    private static final class Stamps {
         private Producer producer = Producer.create();
-        private final Map<String, Long> byLog = new HashMap<>();
+        private final Map<String, ProducerStamp> byLog = new HashMap<>();
 
-        ProducerStamp stamp(String log) {
-            return ProducerStamp.newBuilder()
-                    .setProducerId(producer.id())
-                    .setEpoch(producer.epoch())
-                    .setSequence(byLog.getOrDefault(log, 0L))
-                    .build();
+        ProducerStamp next(String log) {
+            return byLog.getOrDefault(log, producer.stamp(0, 0));
         }
 
-        void appended(List<LogAppend> appends) {
-            appends.forEach(
-                    append -> byLog.merge(append.log(), (long) append.records().size(), Long::sum));
+        void beginAt(LogInfo log) {
+            byLog.put(log.name(), producer.stamp(0, log.endOffset()));
+        }
+
+        void appended(AppendRequest append) {
+            ProducerStamp used = append.getProducer();
+            byLog.put(
+                    append.getLog(),
+                    producer.stamp(used.getSequence() + append.getBatch().getCount(), used.getBeganAt()));
         }
 
         void nextEpoch() {
@@ -46,56 +56,78 @@ final class AtomicAppends {
         }
     }
 
-    List<Appended> append(List<LogAppend> appends, List<CursorMove> moves) {
-        Sequences producer;
-        synchronized (idle) {
-            producer = idle.isEmpty() ? new Sequences() : idle.pop();
-        }
-        try {
-            return append(appends, moves, producer);
-        } finally {
-            synchronized (idle) {
-                idle.push(producer);
-            }
-        }
-    }
-
-    private List<Appended> append(List<LogAppend> appends, List<CursorMove> moves, Sequences producer) {
-        while (true) {
-            AppendAllResponse answer;
-            try {
-                answer = caller.call(LogServiceGrpc.getAppendAllMethod(), request(appends, moves, producer));
-            } catch (WalnutException.OutOfSequence e) {
-                boolean forgotten = !e.mayHaveBeenApplied() && !producer.byLog.isEmpty();
-                producer.nextEpoch();
-                if (forgotten) {
-                    continue; // a log was created anew, or has had too many other producers since
-                }
-                throw e;
-            } catch (WalnutException | IllegalStateException e) {
-                // Also after a refusal of unknown origin, because a new epoch does no harm.
-                producer.nextEpoch();
-                throw e;
-            }
-            producer.appended(appends);
-            return answer.getAppendsList().stream().map(Appended::of).toList();
-        }
-    }
-
-    private static AppendAllRequest request(List<LogAppend> appends, List<CursorMove> moves, Sequences producer) {
+    /** Encodes a call, without stamps. */
+    static AppendAllRequest request(List<LogAppend> appends, CursorMove... moves) {
         AppendAllRequest.Builder request = AppendAllRequest.newBuilder();
         for (LogAppend append : appends) {
-            AppendRequest.Builder one = AppendRequest.newBuilder()
-                    .setLog(LogNames.check(append.log()))
-                    .setBatch(BatchEncoder.encode(append.records().toArray(Record[]::new)))
-                    .setProducer(producer.stamp(append.log()))
-                    .setWriterEpoch(append.condition().writerEpoch());
-            if (append.condition().endOffset() != AppendCondition.ANYWHERE) {
-                one.setExpectedOffset(append.condition().endOffset());
-            }
-            request.addAppends(one);
+            request.addAppends(append.condition()
+                    .request(
+                            LogNames.check(append.log()),
+                            BatchEncoder.encode(append.records().toArray(Record[]::new))));
         }
-        moves.forEach(move -> request.addMoves(move.protocol()));
+        for (CursorMove move : moves) {
+            request.addMoves(move.protocol());
+        }
         return request.build();
+    }
+
+    List<Appended> append(AppendAllRequest request) {
+        Stamps stamps = Objects.requireNonNullElseGet(idle.pollFirst(), Stamps::new);
+        try {
+            List<Appended> appended = append(request, stamps, cluster.newDeadline());
+            reuse(stamps);
+            return appended;
+        } catch (WalnutException e) {
+            // After an unknown outcome the producer is dropped, so that its logs can still say what it has appended.
+            if (!e.mayHaveBeenApplied()) {
+                reuse(stamps);
+            }
+            throw e;
+        }
+    }
+
+    private void reuse(Stamps stamps) {
+        if (stamps.byLog.size() > MAX_LOGS_PER_PRODUCER) {
+            stamps.nextEpoch();
+        }
+        boolean unused = idle.offerFirst(stamps);
+    }
+
+    private List<Appended> append(AppendAllRequest request, Stamps stamps, Deadline end) {
+        while (true) {
+            try {
+                return send(request, stamps, end);
+            } catch (WalnutException.OutOfSequence e) {
+                if (e.mayHaveBeenApplied()) {
+                    throw e;
+                }
+                // One of the logs was created anew, or has forgotten producers.
+                stamps.nextEpoch();
+                request.getAppendsList().forEach(append -> stamps.beginAt(admin.describe(append.getLog(), end)));
+            }
+        }
+    }
+
+    private List<Appended> send(AppendAllRequest unstamped, Stamps stamps, Deadline end) {
+        AppendAllRequest.Builder stamped = unstamped.toBuilder();
+        stamped.getAppendsBuilderList().forEach(append -> append.setProducer(stamps.next(append.getLog())));
+        AppendAllRequest request = stamped.build();
+        try {
+            AppendAllResponse answer = caller.call(LogServiceGrpc.getAppendAllMethod(), request, end);
+            request.getAppendsList().forEach(stamps::appended);
+            return answer.getAppendsList().stream().map(Appended::of).toList();
+        } catch (WalnutException e) {
+            List<Attempts> attempts = request.getAppendsList().stream()
+                    .map(append -> new Attempts(append.getLog(), append.getProducer()))
+                    .toList();
+            e.resolver = attempts.isEmpty() ? null : () -> wereApplied(attempts);
+            throw e;
+        }
+    }
+
+    /** One log would do, unless it has been created anew since. */
+    private boolean wereApplied(List<Attempts> attempts) {
+        Deadline end = cluster.newDeadline();
+        return attempts.stream().anyMatch(each -> each.resolve(cluster, end) > 0);
     }
 }

@@ -164,12 +164,13 @@ abstract class ManagedLogs {
     }
 
     /**
-     * Lets a log forget a producer that was opened with {@link Walnut#resume}. The next one of that name begins at 0.
+     * Lets a log forget a producer that was opened with {@link Walnut#resume}. Its appender is fenced, and the next one of
+     * that name begins at 0.
      *
      * @throws WalnutException.LogNotFound if the log does not exist, or is deleted during the call
      */
     public void removeProducer(String log, String producer) {
-        OpenProducerResponse unused = admin.openProducer(log, Producer.idOf(producer), true);
+        OpenProducerResponse unused = admin.openProducer(log, Producer.idOf(producer), 0, true);
     }
 
     /** Removes a producer without blocking; see {@link #removeProducer(String, String)}. */

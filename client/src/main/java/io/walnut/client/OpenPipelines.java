@@ -3,7 +3,6 @@ package io.walnut.client;
 import io.walnut.client.ProducerSession.AfterFailure;
 import io.walnut.protocol.v1.EncodedBatch;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ScheduledExecutorService;
@@ -35,14 +34,15 @@ final class OpenPipelines {
     }
 
     /** Appends a batch that succeeds or fails by itself. Blocks while there is too much in flight for the log. */
-    CompletableFuture<Appended> append(String log, EncodedBatch batch, AppendCondition condition) {
+    PendingBatch append(String log, EncodedBatch records, AppendCondition condition) {
+        PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
+        batch.resolver = Attempts.resolver(cluster, log, batch.left);
         while (true) {
             cluster.transport().checkOpen();
             AppendPipeline pipeline = shared.computeIfAbsent(
                     log, name -> open(name, AppenderOptions.defaults(), AfterFailure.CONTINUE, new PendingBatches()));
-            CompletableFuture<Appended> future = pipeline.submit(batch, condition, cluster.newDeadline());
-            if (future != null) {
-                return future;
+            if (pipeline.submit(batch)) {
+                return batch;
             }
             // It has just been closed because it was idle; the next round opens another one.
             shared.remove(log, pipeline);
@@ -53,12 +53,7 @@ final class OpenPipelines {
         return openAppender(log, options, onAcknowledged, abandoned.take(log));
     }
 
-    /** Opens an appender for a producer with a name. */
-    Appender openAppender(String log, Consumer<Appended> onAcknowledged, PendingBatches pending) {
-        return openAppender(log, AppenderOptions.defaults(), onAcknowledged, pending);
-    }
-
-    private Appender openAppender(
+    Appender openAppender(
             String log, AppenderOptions options, Consumer<Appended> onAcknowledged, PendingBatches pending) {
         cluster.transport().checkOpen();
         AppendPipeline pipeline = open(log, options, AfterFailure.STOP, pending);

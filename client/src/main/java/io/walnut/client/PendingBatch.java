@@ -1,7 +1,11 @@
 package io.walnut.client;
 
 import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.ProducerStamp;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** A batch that a pipeline has taken and whose outcome is still open. Guarded by the pipeline's lock. */
 final class PendingBatch {
@@ -9,6 +13,13 @@ final class PendingBatch {
     final AppendCondition condition;
     final Deadline deadline;
     final CompletableFuture<Appended> future = new CompletableFuture<>();
+
+    /** Completes when the batch leaves the pipeline: with null if it was acknowledged, and otherwise with its last stamp. */
+    final CompletableFuture<@Nullable ProducerStamp> left = new CompletableFuture<>();
+
+    /** Goes with the failure of a single append; null for the batch of an appender. */
+    @Nullable
+    BooleanSupplier resolver;
 
     /** The number of records that this producer has sent before this batch in the current epoch. */
     long sequence;
@@ -33,5 +44,26 @@ final class PendingBatch {
 
     int bytes() {
         return batch.getRecords().size();
+    }
+
+    /** Fails the future. Must be called without the lock. */
+    void fail(WalnutException failure) {
+        failure.resolver = resolver;
+        future.completeExceptionally(failure);
+    }
+
+    /** Waits for the acknowledgement. Must be called without the lock. */
+    Appended await(String log) {
+        try {
+            return future.get();
+        } catch (InterruptedException e) {
+            WalnutException interrupted = Errors.interrupted("append to log '" + log + "'", true, e);
+            interrupted.resolver = resolver;
+            throw interrupted;
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof WalnutException failure
+                    ? failure
+                    : Errors.internal("append to log '" + log + "'", e.getCause());
+        }
     }
 }

@@ -29,6 +29,18 @@ final class PendingBatches {
     /** True while a batch that is no longer here may still be applied, that is, until one of this epoch is acknowledged. */
     private boolean unsettled;
 
+    /** True once the log may be asked about an earlier epoch of this producer. */
+    private boolean askedLater;
+
+    /** The end of the log as it was last seen, and as it had been seen when this epoch began. */
+    private long seenEnd;
+
+    private long beganAt;
+    private long acknowledgedRecords;
+
+    /** The stamp of the first batch that left without an acknowledgement. */
+    private @Nullable ProducerStamp firstFailed;
+
     /** Creates an empty list for a new producer. */
     PendingBatches() {
         this.producer = Producer.create();
@@ -39,6 +51,7 @@ final class PendingBatches {
         PendingBatches next = new PendingBatches();
         next.producer = abandoned.nextEpoch();
         next.unsettled = true;
+        next.askedLater = true;
         return next;
     }
 
@@ -66,6 +79,19 @@ final class PendingBatches {
 
     boolean isUnsettled() {
         return unsettled;
+    }
+
+    void sawEnd(long endOffset) {
+        seenEnd = endOffset;
+    }
+
+    long acknowledgedRecords() {
+        return acknowledgedRecords;
+    }
+
+    @Nullable
+    ProducerStamp firstFailed() {
+        return firstFailed;
     }
 
     int size() {
@@ -137,6 +163,8 @@ final class PendingBatches {
     /** Removes the head, which has been acknowledged. From now on the log accepts nothing of an earlier epoch. */
     void acknowledgeHead() {
         unsettled = false;
+        acknowledgedRecords += inFlight.element().batch.getCount();
+        inFlight.element().left.complete(null);
         removeHead();
     }
 
@@ -166,9 +194,19 @@ final class PendingBatches {
     }
 
     private void removed(PendingBatch batch) {
+        leave(batch);
         bytes -= batch.bytes();
         if (size() == 0) {
             setEmpty();
+        }
+    }
+
+    private void leave(PendingBatch batch) {
+        if (!batch.left.isDone()) {
+            batch.left.complete(stamp(batch));
+            if (firstFailed == null) {
+                firstFailed = stamp(batch);
+            }
         }
     }
 
@@ -197,8 +235,15 @@ final class PendingBatches {
      * either. No batch may be in flight.
      */
     void restartInNewEpoch() {
-        producer = producer.nextEpoch();
+        nextEpoch();
         renumber();
+    }
+
+    /** A log remembers only the last epochs of a producer. So one with an unknown outcome is left behind once that is settled. */
+    private void nextEpoch() {
+        producer = askedLater && !unsettled ? Producer.create() : producer.nextEpoch();
+        askedLater = unsettled;
+        beganAt = seenEnd;
     }
 
     private void renumber() {
@@ -215,10 +260,11 @@ final class PendingBatches {
      */
     void startAnew() {
         unsettled |= unsent.stream().anyMatch(batch -> batch.ambiguous);
+        unsent.forEach(this::leave);
         unsent.clear();
         bytes = 0;
         setEmpty();
-        producer = producer.nextEpoch();
+        nextEpoch();
         nextSequence = 0;
     }
 
@@ -231,16 +277,12 @@ final class PendingBatches {
                 unsent.stream().filter(batch -> batch.ambiguous).toList();
         unsettled |= !ambiguous.isEmpty();
         ambiguous.forEach(this::remove);
-        producer = producer.nextEpoch();
+        nextEpoch();
         renumber();
         return ambiguous;
     }
 
     ProducerStamp stamp(PendingBatch batch) {
-        return ProducerStamp.newBuilder()
-                .setProducerId(producer.id())
-                .setEpoch(producer.epoch())
-                .setSequence(batch.sequence)
-                .build();
+        return producer.stamp(batch.sequence, beganAt);
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.ProducerStamp;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -22,6 +23,9 @@ record Producer(long id, int epoch) {
 
     /** Returns the id of a producer with a name, which is the same in every run of a program. */
     static long idOf(String name) {
+        if (name.isEmpty()) {
+            throw Errors.invalid("the producer name is empty; expected a name that is the same in every run");
+        }
         try {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(name.getBytes(StandardCharsets.UTF_8));
             long id = ByteBuffer.wrap(hash).getLong();
@@ -33,5 +37,15 @@ record Producer(long id, int epoch) {
 
     Producer nextEpoch() {
         return new Producer(id, epoch + 1);
+    }
+
+    /** @param beganAt an end offset that the log had before the first batch of this epoch was sent */
+    ProducerStamp stamp(long sequence, long beganAt) {
+        return ProducerStamp.newBuilder()
+                .setProducerId(id)
+                .setEpoch(epoch)
+                .setSequence(sequence)
+                .setBeganAt(beganAt)
+                .build();
     }
 }

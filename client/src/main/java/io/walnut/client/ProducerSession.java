@@ -150,6 +150,7 @@ final class ProducerSession {
         retries.reset();
         failures.clear();
         Appended appended = Appended.of(ok);
+        pending.sawEnd(ok.getNextOffset());
         pending.acknowledgeHead();
         completions.add(() -> head.future.complete(appended));
         waitingForRoom.changed();
@@ -182,10 +183,12 @@ final class ProducerSession {
         }
         if (refusal instanceof WalnutException.OutOfSequence
                 && !mayBeApplied
-                && head.sequence > 0
+                && (head.sequence > 0
+                        || detail.getEndOffset() > pending.stamp(head).getBeganAt())
                 && !pending.isNamed()) {
             // The log has forgotten this producer, because it was created anew or had too many other producers since.
-            // No batch can be a duplicate.
+            // Or it cannot tell whether it has. No batch can be a duplicate.
+            pending.sawEnd(detail.getEndOffset());
             failures.add(from.endpoint(), refusal, "");
             restartInNewEpoch();
             return;
@@ -193,12 +196,12 @@ final class ProducerSession {
         WalnutException failed = mayBeApplied ? Errors.afterUnknown(refusal) : refusal;
         pending.refuseHead(mayBeApplied);
         if (afterFailure == AfterFailure.STOP) {
-            completions.add(() -> head.future.completeExceptionally(failed));
+            completions.add(() -> head.fail(failed));
             stop(failed);
             return;
         }
         if (!head.givenUp) {
-            completions.add(() -> head.future.completeExceptionally(failed));
+            completions.add(() -> head.fail(failed));
         }
         if (mayBeApplied) {
             giveUpAmbiguous(failed);
@@ -213,7 +216,7 @@ final class ProducerSession {
         for (PendingBatch batch : pending.startAnewWithoutAmbiguous()) {
             if (!batch.givenUp) {
                 WalnutException own = afterFailureOfEarlierBatch(cause, true);
-                completions.add(() -> batch.future.completeExceptionally(own));
+                completions.add(() -> batch.fail(own));
             }
         }
     }
@@ -310,7 +313,7 @@ final class ProducerSession {
                     stop(expired);
                     return;
                 }
-                completions.add(() -> batch.future.completeExceptionally(expired));
+                completions.add(() -> batch.fail(expired));
                 if (!mayBeApplied) {
                     pending.remove(batch);
                     removed = true;
@@ -351,7 +354,7 @@ final class ProducerSession {
                     : afterFailureOfEarlierBatch(cause, batch.ambiguous);
             first = false;
             if (!batch.givenUp) {
-                completions.add(() -> batch.future.completeExceptionally(own));
+                completions.add(() -> batch.fail(own));
             }
         }
         pending.startAnew();

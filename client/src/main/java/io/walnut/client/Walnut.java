@@ -9,7 +9,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
@@ -64,7 +63,7 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
         super(cluster);
 
         this.pipelines = new OpenPipelines(cluster, timer);
-        this.atomicAppends = new AtomicAppends(cluster);
+        this.atomicAppends = new AtomicAppends(cluster, admin);
         ScheduledFuture<?> unused =
                 timer.scheduleWithFixedDelay(pipelines::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
         timer.execute(() -> new MemberDiscovery(cluster.transport(), cluster.router()).start());
@@ -153,8 +152,8 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
      * records get adjacent offsets, in their order.
      *
      * <p>If this method fails with {@link WalnutException#mayHaveBeenApplied}, the records may be in the log or may still arrive
-     * there. The next acknowledged {@code append} or {@code appendAsync} of this client to the same log settles that: after it,
-     * the records are either in the log before the acknowledged ones, or will never be.
+     * there. {@link #resolve} settles that. So does the next acknowledged {@code append} or {@code appendAsync} of this client to
+     * the same log: after it, the records are either in the log before the acknowledged ones, or will never be.
      *
      * @param log name of the log, which must exist
      * @param records one or more records
@@ -180,17 +179,7 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
         if (Thread.currentThread().isInterrupted()) {
             throw Errors.interrupted("append to log '" + log + "'", false, null);
         }
-        CompletableFuture<Appended> future = pipelines.append(log, BatchEncoder.encode(records), condition);
-        try {
-            return future.get();
-        } catch (InterruptedException e) {
-            throw Errors.interrupted("append to log '" + log + "'", true, e);
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof WalnutException failure) {
-                throw failure;
-            }
-            throw Errors.internal("append to log '" + log + "'", e.getCause());
-        }
+        return pipelines.append(log, BatchEncoder.encode(records), condition).await(log);
     }
 
     /**
@@ -216,7 +205,7 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
     /** Appends records like {@link #appendAsync(String, Record...)}, but only if a condition holds. */
     public CompletableFuture<Appended> appendAsync(String log, AppendCondition condition, Record... records) {
         LogNames.check(log);
-        return pipelines.append(log, BatchEncoder.encode(records), condition);
+        return pipelines.append(log, BatchEncoder.encode(records), condition).future;
     }
 
     /**
@@ -232,8 +221,7 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
      *         CursorMove.of("orders", "billing", order.offset(), order.offset() + 1));
      * }</pre>
      *
-     * <p>If this method fails with {@link WalnutException#mayHaveBeenApplied}, look where a cursor is that it should have moved. A
-     * late attempt finds the cursor moved, once another call has, and changes nothing.
+     * <p>If this method fails with {@link WalnutException#mayHaveBeenApplied}, call {@link #resolve}.
      *
      * @param appends each log at most once; may be empty
      * @param moves each cursor at most once
@@ -244,7 +232,40 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
      * @throws WalnutException.Interrupted if the thread is interrupted before or during the call
      */
     public List<Appended> appendAll(List<LogAppend> appends, CursorMove... moves) {
-        return atomicAppends.append(appends, List.of(moves));
+        return atomicAppends.append(AtomicAppends.request(appends, moves));
+    }
+
+    /** Appends to several logs without blocking; see {@link #appendAll}. The records are encoded before this method returns. */
+    public CompletableFuture<List<Appended>> appendAllAsync(List<LogAppend> appends, CursorMove... moves) {
+        var request = AtomicAppends.request(appends, moves);
+        return async.supply(() -> atomicAppends.append(request));
+    }
+
+    /**
+     * Resolves an unknown outcome: ends all attempts of a failed append, wherever they are, and says whether one was applied. The
+     * answer is final. If this method fails, the outcome is still unknown; repeat it with the same argument.
+     *
+     * @param failure of {@code append} or {@code appendAll} of this client, or of their asynchronous variants
+     * @return true if the records were appended, false if they were not and never will be
+     * @throws WalnutException.OutOfSequence if the log no longer knows, because 10,000 other producers have used it since
+     * @throws IllegalArgumentException if the outcome is unknown, but the failure is that of another call
+     */
+    public boolean resolve(WalnutException failure) {
+        cluster.transport().checkOpen();
+        if (!failure.mayHaveBeenApplied()) {
+            return false;
+        }
+        if (failure.resolver == null) {
+            throw new IllegalArgumentException(
+                    "expected the failure of append, or of appendAll with records; use Appender.resolve for an appender, and repeat any other call. Found: "
+                            + failure);
+        }
+        return failure.resolver.getAsBoolean();
+    }
+
+    /** Resolves an unknown outcome without blocking; see {@link #resolve}. */
+    public CompletableFuture<Boolean> resolveAsync(WalnutException failure) {
+        return async.supply(() -> resolve(failure));
     }
 
     /**
@@ -307,10 +328,33 @@ public final class Walnut extends ConsumedLogs implements AutoCloseable {
      * @param onAcknowledged called with each acknowledged batch, in order, by one thread at a time. It must not block
      */
     public Appender resume(String log, String producer, Consumer<Appended> onAcknowledged) {
+        return resume(log, producer, 0, AppenderOptions.defaults(), onAcknowledged);
+    }
+
+    /**
+     * Opens such an appender with options, and in an epoch of your choice. An outdated instance then cannot take over again.
+     *
+     * @param epoch higher than that of every earlier run, such as the number of an election; 0 for the next one
+     * @throws WalnutException.Fenced if the producer has a higher epoch, or has already appended in this one
+     */
+    public Appender resume(
+            String log, String producer, int epoch, AppenderOptions options, Consumer<Appended> onAcknowledged) {
+        if (epoch < 0) {
+            throw Errors.invalid("the producer epoch is " + epoch + "; expected 1 or more, or 0 for the next one");
+        }
         long id = Producer.idOf(producer);
-        OpenProducerResponse opened = admin.openProducer(log, id, false);
+        OpenProducerResponse opened = admin.openProducer(log, id, epoch, false);
         return pipelines.openAppender(
-                log, onAcknowledged, PendingBatches.resume(new Producer(id, opened.getEpoch()), opened.getAppended()));
+                log,
+                options,
+                onAcknowledged,
+                PendingBatches.resume(new Producer(id, opened.getEpoch()), opened.getAppended()));
+    }
+
+    /** Opens such an appender without blocking; see {@link #resume(String, String, int, AppenderOptions, Consumer)}. */
+    public CompletableFuture<Appender> resumeAsync(
+            String log, String producer, int epoch, AppenderOptions options, Consumer<Appended> onAcknowledged) {
+        return async.supply(() -> resume(log, producer, epoch, options, onAcknowledged));
     }
 
     /**

@@ -3,6 +3,7 @@ package io.walnut.client;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *     walnut.append("orders", record);
  * } catch (WalnutException e) {
  *     if (e.mayHaveBeenApplied()) {
- *         // The record may be in the log, or may still arrive. Settle that before appending it again.
+ *         // The record may be in the log, or may still arrive. walnut.resolve(e) settles that.
  *     } else if (e.retryable()) {
  *         // Nothing was appended. The same call may succeed later.
  *     } else {
@@ -33,6 +34,9 @@ public abstract sealed class WalnutException extends RuntimeException {
     private final boolean retryable;
     private final boolean mayHaveBeenApplied;
     final ErrorDetail detail;
+
+    /** Finds out whether the failed append was applied. Set before the exception is thrown; null for other calls. */
+    transient @Nullable BooleanSupplier resolver;
 
     private WalnutException(Facts facts) {
         super(facts.message(), facts.cause());

@@ -161,6 +161,8 @@ class AppendPipelineTest {
         BatchEncoder encoder = new BatchEncoder(64);
         encoder.add(Record.of(value.getBytes(UTF_8)));
         EncodedBatch batch = encoder.finish();
-        return Objects.requireNonNull(pipeline.submit(batch, AppendCondition.NONE, Deadline.in(deadline)));
+        PendingBatch pending = new PendingBatch(batch, AppendCondition.NONE, Deadline.in(deadline));
+        assertThat(pipeline.submit(pending)).isTrue();
+        return pending.future;
     }
 }

@@ -36,6 +36,8 @@ import io.walnut.protocol.v1.OpenProducerResponse;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
+import io.walnut.protocol.v1.ResolveProducerRequest;
+import io.walnut.protocol.v1.ResolveProducerResponse;
 import io.walnut.protocol.v1.SealLogRequest;
 import io.walnut.protocol.v1.SealLogResponse;
 import io.walnut.protocol.v1.TailRequest;
@@ -239,6 +241,11 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     @Override
     public void openProducer(OpenProducerRequest request, StreamObserver<OpenProducerResponse> client) {
         answer(client, () -> transactions.open(request));
+    }
+
+    @Override
+    public void resolveProducer(ResolveProducerRequest request, StreamObserver<ResolveProducerResponse> client) {
+        answer(client, () -> transactions.resolve(request));
     }
 
     @Override

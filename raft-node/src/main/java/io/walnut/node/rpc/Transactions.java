@@ -11,6 +11,9 @@ import io.walnut.protocol.v1.LeaseCursorRequest;
 import io.walnut.protocol.v1.LeaseCursorResponse;
 import io.walnut.protocol.v1.OpenProducerRequest;
 import io.walnut.protocol.v1.OpenProducerResponse;
+import io.walnut.protocol.v1.ProducerStamp;
+import io.walnut.protocol.v1.ResolveProducerRequest;
+import io.walnut.protocol.v1.ResolveProducerResponse;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogIndex;
@@ -147,14 +150,41 @@ final class Transactions {
         if (request.getProducerId() == 0) {
             throw RequestException.invalid("producer_id must not be 0");
         }
+        if (request.getEpoch() < 0) {
+            throw RequestException.invalid("epoch is " + Integer.toUnsignedString(request.getEpoch())
+                    + "; expected at most " + Integer.MAX_VALUE);
+        }
         Command open = new Command.OpenProducer(
                 lookup.atLeader(request.getLog(), request.getLogId()).id(),
                 request.getProducerId(),
+                request.getEpoch(),
                 request.getRemove());
         var opened = (Result.Opened) wait.forChange(logs.apply(open));
         return OpenProducerResponse.newBuilder()
                 .setEpoch(opened.epoch())
                 .setAppended(opened.appended())
+                .build();
+    }
+
+    ResolveProducerResponse resolve(ResolveProducerRequest request) throws RequestException, ExecutionException {
+        logs.requireLeader();
+        ProducerStamp stamp = request.getProducer();
+        if (stamp.getProducerId() == 0) {
+            throw RequestException.invalid("producer_id is 0; expected the stamp of the batch to resolve");
+        }
+        if (stamp.getEpoch() == -1) {
+            throw RequestException.invalid(
+                    "epoch 4294967295 is the last one and cannot be ended; send the batch again instead");
+        }
+        LogLookup.checkOffset(stamp.getBeganAt());
+        Command resolve = new Command.ResolveProducer(
+                lookup.atLeader(request.getLog(), Command.ANY_LOG).id(),
+                stamp.getProducerId(),
+                stamp.getEpoch(),
+                stamp.getBeganAt());
+        var resolved = (Result.Opened) wait.forChange(logs.apply(resolve));
+        return ResolveProducerResponse.newBuilder()
+                .setAppended(resolved.appended())
                 .build();
     }
 

@@ -2,6 +2,8 @@ package io.walnut.wal.logs;
 
 import io.walnut.wal.logs.Command.Append;
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.Command.OpenProducer;
+import io.walnut.wal.logs.Command.ResolveProducer;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Appended;
@@ -12,9 +14,10 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
-/** Applies the commands that append batches. Used by the applying thread. */
+/** Applies the commands that append batches, and those of their producers. Used by the applying thread. */
 final class BatchCommands {
     private final LogsById byId;
     private final NeededLsns needed;
@@ -97,5 +100,54 @@ final class BatchCommands {
     private static NotAppended noLog(AppendItem item) {
         return new NotAppended(
                 new Rejection(Reason.LOG_NOT_FOUND, "there is no log with the id " + item.logId(), 0, 0, 0));
+    }
+
+    Result open(OpenProducer open) {
+        return withProducers(open.logId(), (log, producers) -> {
+            Producer known = producers.get(open.producerId());
+            if (open.remove()) {
+                var before = known == null
+                        ? new Result.Opened(0, 0)
+                        : new Result.Opened(known.epoch, known.isOpened() ? known.appended : 0);
+                producers.remove(open.producerId(), log.endOffset());
+                return before;
+            }
+            if (known != null && open.epoch() != 0) {
+                long current = Integer.toUnsignedLong(known.epoch);
+                long wanted = Integer.toUnsignedLong(open.epoch());
+                if (wanted < current || (wanted == current && known.nextSequence > 0)) {
+                    String message = "producer %016x of log '%s' cannot begin epoch %d; expected one above %d"
+                            .formatted(known.id, log.name(), wanted, current);
+                    return LogIndex.rejected(Reason.FENCED, message, log, current);
+                }
+            }
+            Producer opened = producers.open(open.producerId(), open.epoch());
+            if (opened == null) {
+                String message = "log '" + log.name() + "' has " + Producers.MAX_OPENED
+                        + " named producers, which is the maximum; remove those that are no longer used";
+                return LogIndex.rejected(Reason.TOO_MANY_PRODUCERS, message, log, 0);
+            }
+            return new Result.Opened(opened.epoch, opened.appended);
+        });
+    }
+
+    Result resolve(ResolveProducer resolve) {
+        return withProducers(resolve.logId(), (log, producers) -> {
+            long records = producers.resolve(resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset());
+            if (records == Producer.FORGOTTEN) {
+                String message =
+                        "log '%s' may have forgotten epoch %s of producer %016x; read the log to see what it appended"
+                                .formatted(log.name(), Integer.toUnsignedString(resolve.epoch()), resolve.producerId());
+                return LogIndex.rejected(Reason.OUT_OF_SEQUENCE, message, log, 0);
+            }
+            return new Result.Opened(resolve.epoch(), records);
+        });
+    }
+
+    private Result withProducers(long logId, BiFunction<LogState, Producers, Result> action) {
+        LogState log = byId.get(logId);
+        return log == null
+                ? LogIndex.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId)
+                : log.withProducers(producers -> action.apply(log, producers));
     }
 }

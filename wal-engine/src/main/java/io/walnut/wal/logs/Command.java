@@ -166,9 +166,17 @@ public sealed interface Command {
      * Begins the next epoch of a producer, so that nothing of an earlier one can arrive any more. The log never forgets a producer
      * that was opened, until it is removed.
      *
+     * @param epoch the epoch to begin, or 0 for the next one
      * @param remove whether the log may forget it from now on, like any other producer
      */
-    record OpenProducer(long logId, long producerId, boolean remove) implements Command {}
+    record OpenProducer(long logId, long producerId, int epoch, boolean remove) implements Command {}
+
+    /**
+     * Ends an epoch of a producer. The result is {@link Result.Opened} with this epoch and the number of its records.
+     *
+     * @param beganAt an end offset that the log had before the first batch of the epoch was sent
+     */
+    record ResolveProducer(long logId, long producerId, int epoch, long beganAt) implements Command {}
 
     /**
      * Changes some settings of a log, and keeps the others.
@@ -208,7 +216,7 @@ public sealed interface Command {
     default int stateVersion() {
         return switch (this) {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
-            case Transaction _, Lease _, OpenProducer _, Configure _, Expire _, Compact _ -> 2;
+            case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
         };
     }
 

@@ -13,6 +13,7 @@ import io.walnut.wal.logs.Command.Expire;
 import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
+import io.walnut.wal.logs.Command.ResolveProducer;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
@@ -43,10 +44,11 @@ import java.util.TreeMap;
  *  upgrade        | 1 | 11 | version i64 |
  *  transaction    | 1 | 12 | timestamp i64 | items u32 | condition item ... | moves u32 | move ... |
  *  lease          | 1 | 13 | timestamp i64 | log id u64 | duration ms i64 | epoch i64 | cursor name | owner |
- *  open producer  | 1 | 14 | log id u64 | producer id u64 | remove u8 |
+ *  open producer  | 1 | 14 | log id u64 | producer id u64 | epoch u32 | remove u8 |
  *  configure      | 1 | 15 | timestamp i64 | log id u64 | create u8 | changes u8 | (setting u8 | value i64) ... | name |
  *  expire         | 1 | 16 | timestamp i64 | logs u32 | log id u64 ... |
  *  compact        | 1 | 17 | log id u64 | ranges u32 | (from i64 | to i64) ... | clean offset i64 | timestamp i64 | expires i64 |
+ *  resolve        | 1 | 18 | log id u64 | producer id u64 | epoch u32 | began at i64 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -114,10 +116,18 @@ final class CommandCodec {
             case Compact(long logId, Compaction compaction) -> compact(logId, compaction);
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
             case Transaction transaction -> transaction(transaction);
-            case OpenProducer(long logId, long producerId, boolean remove) ->
-                allocate(14, 8 + 8 + 1)
+            case ResolveProducer(long logId, long producerId, int epoch, long beganAt) ->
+                allocate(18, 8 + 8 + 4 + 8)
                         .putLong(logId)
                         .putLong(producerId)
+                        .putInt(epoch)
+                        .putLong(beganAt)
+                        .flip();
+            case OpenProducer(long logId, long producerId, int epoch, boolean remove) ->
+                allocate(14, 8 + 8 + 4 + 1)
+                        .putLong(logId)
+                        .putLong(producerId)
+                        .putInt(epoch)
                         .put((byte) (remove ? 1 : 0))
                         .flip();
             case Lease lease -> {

@@ -13,6 +13,7 @@ import io.walnut.wal.logs.Command.Expire;
 import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
+import io.walnut.wal.logs.Command.ResolveProducer;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
@@ -85,13 +86,7 @@ final class CommandDecoder {
                 }
                 yield new Lease(first, logId, bytes.string(), bytes.string(), durationMs, epoch);
             }
-            case 14 -> {
-                long producerId = bytes.i64();
-                if (producerId == 0) {
-                    throw new MalformedException("open producer command: producer id 0");
-                }
-                yield new OpenProducer(first, producerId, flag(bytes));
-            }
+            case 14 -> new OpenProducer(first, producerId(bytes), bytes.i32(), flag(bytes));
             case 15 -> {
                 long logId = bytes.i64();
                 boolean create = flag(bytes);
@@ -106,8 +101,17 @@ final class CommandDecoder {
                 yield new Expire(first, logIds);
             }
             case 17 -> new Compact(first, new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
+            case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
+    }
+
+    private static long producerId(Bytes bytes) throws MalformedException {
+        long id = bytes.i64();
+        if (id == 0) {
+            throw new MalformedException("producer command: producer id 0");
+        }
+        return id;
     }
 
     private static Map<Setting, Long> changes(Bytes bytes) throws MalformedException {

@@ -25,7 +25,7 @@ import java.util.zip.CheckedOutputStream;
  *            | batches v | batch ... | producers v | producer ... | extras, if flagged | policy, if flagged
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one
- *  producer  id i64 | epoch i32 | next sequence v | opened v
+ *  producer  id i64 | epoch i32 | next sequence v | opened v | ended v | (epoch i32 | records + 1 v) ...
  *            | window v | (sequence v | count v | offset v | timestamp v) ...
  *  extras    age ms v | records v | bytes v | idle ms v | writer epoch v | cursors v | cursor ...
  *  cursor    name u16 + UTF-8 | offset v | moved v | owner u16 + UTF-8 | lease epoch v | lease expires v
@@ -34,8 +34,8 @@ import java.util.zip.CheckedOutputStream;
  * </pre>
  *
  * Version 3 is written once the state has version 2. In version 3, the producers of a log are followed by the offset below which
- * it has forgotten others. Version 2 lacks that, {@code opened}, the policy, and all of a cursor after its offset. Version 1 also
- * lacks the {@code bytes} of batches, and the extras.
+ * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
+ * Version 1 also lacks the {@code bytes} of batches, and the extras.
  */
 final class Image {
     static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
@@ -177,7 +177,12 @@ final class Image {
         out.writeInt(producer.epoch);
         putVarint(out, producer.nextSequence);
         if (version > 2) {
-            putVarint(out, producer.opened ? producer.appended + 1 : 0);
+            putVarint(out, producer.appended + 1);
+            putVarint(out, producer.ended.size());
+            for (Producer.Ended ended : producer.ended) {
+                out.writeInt(ended.epoch());
+                putVarint(out, ended.records() + 1);
+            }
         }
         putVarint(out, producer.window.size());
         for (Producer.Accepted batch : producer.window) {

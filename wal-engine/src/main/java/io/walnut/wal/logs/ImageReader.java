@@ -15,6 +15,8 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
@@ -171,7 +173,7 @@ final class ImageReader {
             Producer producer = new Producer(in.i64(), in.i32());
             long nextSequence = in.varint();
             long opened = version < 3 ? 0 : in.varint();
-            producer.opened = opened != 0;
+            producer.ended = version < 3 ? List.of() : readEnded(in, logId);
             long window = in.varint();
             if (window < (version < 3 ? 1 : 0) || window > Producer.WINDOW) {
                 throw new MalformedException("image: log " + logId + ": a producer's window of " + window);
@@ -180,11 +182,23 @@ final class ImageReader {
                 producer.accept(new Producer.Accepted(in.varint(), (int) in.varint(), in.varint(), in.varint()));
             }
             producer.nextSequence = nextSequence;
-            producer.appended = producer.opened ? opened - 1 : 0;
+            producer.appended = opened - 1;
             producers.restore(producer);
         }
         producers.forgottenBelow = version < 3 ? 0 : in.varint();
         return producers;
+    }
+
+    private static List<Producer.Ended> readEnded(ImageInput in, long logId) throws IOException, MalformedException {
+        long count = in.varint();
+        if (count < 0 || count > Producer.EPOCHS + 1) {
+            throw new MalformedException("image: log " + logId + ": a producer with " + count + " earlier epochs");
+        }
+        List<Producer.Ended> ended = new ArrayList<>();
+        for (long i = 0; i < count; i++) {
+            ended.add(new Producer.Ended(in.i32(), in.varint() - 1));
+        }
+        return ended.equals(Producer.ZERO_FORGOTTEN) ? Producer.ZERO_FORGOTTEN : List.copyOf(ended);
     }
 
     private static LogDetails readExtras(ImageInput in, LogInfo info, Map<String, CursorState> cursors, int version)

@@ -11,6 +11,7 @@ import io.walnut.wal.logs.Command.Expire;
 import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
+import io.walnut.wal.logs.Command.ResolveProducer;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
@@ -82,7 +83,8 @@ public final class LogIndex {
                 case Upgrade(long to) -> upgrade(to);
                 case Transaction transaction ->
                     batches.transaction(lsn, transaction, advanceTime(transaction.timestampMs()));
-                case OpenProducer open -> open(open);
+                case OpenProducer open -> batches.open(open);
+                case ResolveProducer resolve -> batches.resolve(resolve);
                 case Lease lease -> cursors.lease(lsn, lease);
                 case Configure configure -> configure(configure);
                 case Expire expire -> expire(expire);
@@ -107,22 +109,6 @@ public final class LogIndex {
     /** Returns the version of the state, which says which commands may be used. */
     public int version() {
         return version;
-    }
-
-    private Result open(OpenProducer open) {
-        LogState log = byId.get(open.logId());
-        if (log == null) {
-            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + open.logId());
-        }
-        Result opened = log.openProducer(open.producerId(), open.remove());
-        return opened != null
-                ? opened
-                : rejected(
-                        Reason.TOO_MANY_PRODUCERS,
-                        "log '" + log.name() + "' has " + Producers.MAX_OPENED
-                                + " named producers, which is the maximum; remove those that are no longer used",
-                        log,
-                        0);
     }
 
     private Result create(long timestampMs, String name, Consumer<LogState> setUp) {

@@ -79,17 +79,9 @@ final class LogState extends BatchIndex {
         return extras == null ? Map.of() : new TreeMap<>(extras.cursors.all());
     }
 
-    /** Opens or forgets a producer. Returns null if there are too many. */
-    synchronized Result.@Nullable Opened openProducer(long producerId, boolean remove) {
-        Producers producers = extras().producers;
-        if (remove) {
-            Producer known = producers.get(producerId);
-            var before = known == null ? new Result.Opened(0, 0) : new Result.Opened(known.epoch, known.appended);
-            producers.remove(producerId, endOffset());
-            return before;
-        }
-        Producer producer = producers.open(producerId);
-        return producer == null ? null : new Result.Opened(producer.epoch, producer.appended);
+    /** Checks or changes the producers. */
+    synchronized Result withProducers(Function<Producers, Result> action) {
+        return action.apply(extras().producers);
     }
 
     /** Checks or changes the cursors. */

@@ -1,7 +1,9 @@
 package io.walnut.wal.logs;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,16 +17,33 @@ final class Producer {
     /** A batch that was appended. */
     record Accepted(long sequence, int count, long offset, long timestampMs) {}
 
+    /** Number of earlier epochs with appends that are remembered. */
+    static final int EPOCHS = 8;
+
+    static final long NOT_OPENED = -1;
+    static final long FORGOTTEN = -1;
+
+    /** An earlier epoch with its number of records, which is {@link #FORGOTTEN} if it is unknown for all epochs up to this one. */
+    record Ended(int epoch, long records) {}
+
+    /** Shared, because most producers are in epoch 1. */
+    static final List<Ended> ZERO_FORGOTTEN = List.of(new Ended(0, FORGOTTEN));
+
     final long id;
     int epoch; // unsigned
     long nextSequence;
-    boolean opened; // never forgotten
-    long appended; // if opened: the number of records in all epochs
+    List<Ended> ended = List.of(); // oldest first
+    long appended = NOT_OPENED; // if opened: the number of records in all epochs
     final Deque<Accepted> window = new ArrayDeque<>(2);
 
     Producer(long id, int epoch) {
         this.id = id;
         this.epoch = epoch;
+    }
+
+    /** Returns whether it was opened by name, and is therefore never forgotten. */
+    boolean isOpened() {
+        return appended != NOT_OPENED;
     }
 
     void accept(Accepted batch) {
@@ -33,10 +52,19 @@ final class Producer {
         }
         window.addLast(batch);
         nextSequence = batch.sequence + batch.count;
-        appended += opened ? batch.count : 0;
+        appended += isOpened() ? batch.count : 0;
     }
 
     void startEpoch(int newEpoch) {
+        if (nextSequence > 0) {
+            List<Ended> all = new ArrayList<>(ended);
+            all.add(new Ended(epoch, nextSequence));
+            if (all.size() > EPOCHS) {
+                all = all.subList(all.size() - EPOCHS - 1, all.size());
+                all.set(0, new Ended(all.getFirst().epoch, FORGOTTEN));
+            }
+            ended = List.copyOf(all);
+        }
         epoch = newEpoch;
         nextSequence = 0;
         window.clear();
@@ -51,5 +79,24 @@ final class Producer {
             }
         }
         return null;
+    }
+
+    void forgetEarlierEpochs() {
+        ended = switch (epoch) {
+            case 0 -> List.of();
+            case 1 -> ZERO_FORGOTTEN;
+            default -> List.of(new Ended(epoch - 1, FORGOTTEN));
+        };
+    }
+
+    /** Returns the number of records that were appended in an earlier epoch, or {@link #FORGOTTEN}. */
+    long recordsOf(int earlier) {
+        for (Ended each : ended) {
+            if (each.epoch == earlier
+                    || (each.records == FORGOTTEN && Integer.compareUnsigned(earlier, each.epoch) < 0)) {
+                return each.records;
+            }
+        }
+        return 0;
     }
 }

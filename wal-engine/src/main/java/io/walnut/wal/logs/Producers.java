@@ -33,12 +33,12 @@ final class Producers {
     /** Adds a producer from an image. */
     void restore(Producer producer) {
         byId.put(producer.id, producer);
-        opened += producer.opened ? 1 : 0;
+        opened += producer.isOpened() ? 1 : 0;
     }
 
     void remember(AppendItem item, long offset, long timestampMs) {
         Producer known = byId.remove(item.producerId());
-        Producer producer = known != null ? known : new Producer(item.producerId(), item.producerEpoch());
+        Producer producer = known != null ? known : create(item.producerId(), item.producerEpoch());
         if (Integer.compareUnsigned(item.producerEpoch(), producer.epoch) > 0) {
             producer.startEpoch(item.producerEpoch());
         }
@@ -47,10 +47,33 @@ final class Producers {
         forgetOldest(offset + item.count());
     }
 
+    private Producer create(long id, int epoch) {
+        Producer producer = new Producer(id, epoch);
+        if (forgottenBelow > 0) {
+            producer.forgetEarlierEpochs(); // it may have been here before
+        }
+        return producer;
+    }
+
+    /** Ends an epoch unless it is over, and returns the number of its records, or {@link Producer#FORGOTTEN}. */
+    long resolve(long id, int epoch, long beganAt, long endOffset) {
+        Producer known = byId.get(id);
+        if (known == null && beganAt < forgottenBelow) {
+            return Producer.FORGOTTEN;
+        }
+        Producer producer = known != null ? known : create(id, epoch);
+        if (Integer.compareUnsigned(producer.epoch, epoch) <= 0) {
+            producer.startEpoch(epoch + 1);
+        }
+        byId.putLast(id, producer);
+        forgetOldest(endOffset);
+        return producer.recordsOf(epoch);
+    }
+
     private void forgetOldest(long endOffset) {
         if (byId.size() - opened > MAX) {
             for (Producer oldest : byId.values()) {
-                if (!oldest.opened) {
+                if (!oldest.isOpened()) {
                     byId.remove(oldest.id);
                     Producer.Accepted last = oldest.window.peekLast();
                     forgottenBelow = Math.max(forgottenBelow, last == null ? endOffset : last.offset() + 1);
@@ -60,21 +83,21 @@ final class Producers {
         }
     }
 
-    /** Begins the next epoch of a producer, which is kept from now on. Returns null if there are too many of these. */
+    /** Begins an epoch (0: the next) of a producer, which is kept from now on. Returns null if there are too many of these. */
     @Nullable
-    Producer open(long id) {
+    Producer open(long id, int epoch) {
         Producer known = byId.get(id);
-        if (opened == MAX_OPENED && (known == null || !known.opened)) {
+        if (opened == MAX_OPENED && (known == null || !known.isOpened())) {
             return null;
         }
-        Producer producer = known == null ? new Producer(id, 0) : known;
+        Producer producer = known == null ? create(id, 0) : known;
         byId.remove(id);
-        if (!producer.opened) {
-            producer.opened = true;
+        if (!producer.isOpened()) {
+
             producer.appended = producer.nextSequence;
             opened++;
         }
-        producer.startEpoch(producer.epoch + 1);
+        producer.startEpoch(epoch == 0 ? producer.epoch + 1 : epoch);
         byId.put(id, producer);
         return producer;
     }
@@ -82,9 +105,8 @@ final class Producers {
     /** Ends the epoch of a producer that was opened. It stays fenced until it is forgotten like any other. */
     void remove(long id, long endOffset) {
         Producer known = byId.get(id);
-        if (known != null && known.opened) {
-            known.opened = false;
-            known.appended = 0;
+        if (known != null && known.isOpened()) {
+            known.appended = Producer.NOT_OPENED;
             known.startEpoch(known.epoch + 1);
             byId.putLast(id, known);
             opened--;
@@ -92,9 +114,10 @@ final class Producers {
         }
     }
 
-    /** Images of the state in version 1 lack {@link #forgottenBelow}, so all replicas begin version 2 with the same safe value. */
+    /** Images of the state in version 1 do not say what was forgotten, so all replicas begin version 2 with the same safe values. */
     void upgrade(long endOffset) {
         forgottenBelow = byId.size() < MAX ? 0 : endOffset;
+        byId.values().forEach(Producer::forgetEarlierEpochs);
     }
 
     Collection<Producer> all() {

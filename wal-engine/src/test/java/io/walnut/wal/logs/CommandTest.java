@@ -34,7 +34,8 @@ class CommandTest {
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
             new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
-            new Command.OpenProducer(300, 77, false),
+            new Command.OpenProducer(300, 77, 5, false),
+            new Command.ResolveProducer(300, 77, 5, 6),
             new Command.Append(
                     6, List.of(new AppendItem(1, 0, 0, 0, 1, 2, ByteBuffer.wrap(new byte[] {1}), 77, 3)), false),
             APPEND);
@@ -71,8 +72,10 @@ class CommandTest {
                 .isEqualTo("0109" + "2c01000000000000" + "0700000000000000" + "0300612f62");
         assertThat(hex(new Command.CommitCursor("a/b", 300, "r", 77)))
                 .isEqualTo("010a" + "2c01000000000000" + "4d00000000000000" + "0300612f62" + "010072");
-        assertThat(hex(new Command.OpenProducer(300, 77, true)))
-                .isEqualTo("010e" + "2c01000000000000" + "4d00000000000000" + "01");
+        assertThat(hex(new Command.OpenProducer(300, 77, 5, true)))
+                .isEqualTo("010e" + "2c01000000000000" + "4d00000000000000" + "05000000" + "01");
+        assertThat(hex(new Command.ResolveProducer(300, 77, 5, 6)))
+                .isEqualTo("0112" + "2c01000000000000" + "4d00000000000000" + "05000000" + "0600000000000000");
         assertThat(hex(new Command.Upgrade(2))).isEqualTo("010b" + "0200000000000000");
         assertThat(hex(new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(300, "r", 76, 77, 5)))))
                 .isEqualTo("010c" + "0600000000000000" + "00000000" + "01000000" + "2c01000000000000"

@@ -92,14 +92,21 @@ class LogIndexModelTest {
             case 11 -> due(random, model, name);
             case 12, 13, 14 -> transaction(random, model);
             case 15 -> lease(random, model);
-            case 16 ->
-                new Command.OpenProducer(
-                        random.nextLong(1, model.lastId() + 2), 1 + random.nextInt(2), random.nextInt(4) == 0);
+            case 16, 22, 23 -> producer(random, model);
             case 17, 18 -> configure(random, name, id);
             case 19 -> new Command.Expire(model.timeMs() + random.nextInt(20_000), List.of(id, model.id(name)));
             case 20, 21 -> compact(random, model, name);
             default -> append(random, model);
         };
+    }
+
+    private static Command producer(Random random, NaiveLogs model) {
+        long log = random.nextLong(1, model.lastId() + 2);
+        long producer = 1 + random.nextInt(2);
+        int epoch = Math.max(0, model.epoch(log, producer) + 1 - random.nextInt(random.nextBoolean() ? 3 : 20));
+        return random.nextBoolean()
+                ? new Command.ResolveProducer(log, producer, epoch, 0)
+                : new Command.OpenProducer(log, producer, random.nextBoolean() ? 0 : epoch, random.nextInt(4) == 0);
     }
 
     private static Command configure(Random random, String name, long id) {

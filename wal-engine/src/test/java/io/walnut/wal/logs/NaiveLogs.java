@@ -89,10 +89,21 @@ final class NaiveLogs {
         final List<Long> sequences = new ArrayList<>();
         final List<BatchLocation> batches = new ArrayList<>();
 
+        final TreeMap<Integer, Long> recordsByEpoch = new TreeMap<>();
+
+        static Writer after(@Nullable Writer before, int epoch) {
+            Writer next = before == null ? new Writer() : before.copy();
+            next.epoch = epoch;
+            next.sequences.clear();
+            next.batches.clear();
+            return next;
+        }
+
         Writer copy() {
             Writer copy = new Writer();
             copy.epoch = epoch;
             copy.opened = opened;
+            copy.recordsByEpoch.putAll(recordsByEpoch);
             copy.appended = appended;
             copy.sequences.addAll(sequences);
             copy.batches.addAll(batches);
@@ -147,7 +158,10 @@ final class NaiveLogs {
                 yield new Result.Appends(List.of());
             }
             case Command.Compact(long id, Compaction compaction) -> compact(byId(id), compaction.removed());
-            case Command.OpenProducer(long id, long producer, boolean remove) -> open(id, producer, remove);
+            case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->
+                open(id, producer, epoch, remove);
+            case Command.ResolveProducer(long id, long producer, int epoch, long _) ->
+                resolve(byId(id), producer, epoch);
         };
     }
 
@@ -233,7 +247,7 @@ final class NaiveLogs {
         return new Result.Appends(outcomes);
     }
 
-    private Result open(long id, long producer, boolean remove) {
+    private Result open(long id, long producer, int epoch, boolean remove) {
         Log log = byId(id);
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, null, 0);
@@ -241,18 +255,35 @@ final class NaiveLogs {
         Writer before = log.writers.get(producer);
         if (remove) {
             if (before != null && before.opened) {
-                Writer fenced = new Writer();
-                fenced.epoch = before.epoch + 1;
+                Writer fenced = Writer.after(before, before.epoch + 1);
+                fenced.opened = false;
+                fenced.appended = 0;
                 log.writers.put(producer, fenced);
             }
             return before == null ? new Result.Opened(0, 0) : new Result.Opened(before.epoch, before.appended);
         }
-        Writer next = new Writer();
-        next.epoch = before == null ? 1 : before.epoch + 1;
+        if (before != null && epoch != 0 && (epoch < before.epoch || before.recordsByEpoch.containsKey(epoch))) {
+            return rejected(Reason.FENCED, log, before.epoch);
+        }
+        Writer next = Writer.after(before, epoch != 0 ? epoch : before == null ? 1 : before.epoch + 1);
         next.opened = true;
         next.appended = before == null ? 0 : before.opened ? before.appended : before.next();
         log.writers.put(producer, next);
         return new Result.Opened(next.epoch, next.appended);
+    }
+
+    private static Result resolve(@Nullable Log log, long producer, int epoch) {
+        if (log == null) {
+            return rejected(Reason.LOG_NOT_FOUND, null, 0);
+        }
+        Writer writer = log.writers.get(producer);
+        if (writer == null || writer.epoch <= epoch) {
+            writer = Writer.after(writer, epoch + 1);
+            log.writers.put(producer, writer);
+        }
+        return writer.recordsByEpoch.subMap(epoch, writer.epoch).size() > Producer.EPOCHS
+                ? rejected(Reason.OUT_OF_SEQUENCE, log, 0)
+                : new Result.Opened(epoch, writer.recordsByEpoch.getOrDefault(epoch, 0L));
     }
 
     private static Result rejected(Reason reason, @Nullable Log log, long expected) {
@@ -463,16 +494,13 @@ final class NaiveLogs {
         log.lastAppendMs = timeMs;
         if (item.producerId() != 0) {
             if (writer == null || Integer.compareUnsigned(item.producerEpoch(), writer.epoch) > 0) {
-                Writer before = writer;
-                writer = new Writer();
-                writer.epoch = item.producerEpoch();
-                writer.opened = before != null && before.opened;
-                writer.appended = before == null ? 0 : before.appended;
+                writer = Writer.after(writer, item.producerEpoch());
                 log.writers.put(item.producerId(), writer);
             }
             writer.appended += writer.opened ? item.count() : 0;
             writer.sequences.add(item.sequence());
             writer.batches.add(batch);
+            writer.recordsByEpoch.merge(writer.epoch, (long) item.count(), Long::sum);
         }
         return new Appended(batch.baseOffset(), batch.endOffset(), timeMs, false);
     }

@@ -103,4 +103,25 @@ class ReplicasTest {
             assertThat(LogIndexModelTest.save(index)).isEqualTo(LogIndexModelTest.save(steady));
         }
     }
+
+    @Test
+    void anImageHoldsTheLastEightEpochsOfAProducer() throws Exception {
+        LogIndex index = new LogIndex();
+        Result _ = index.apply(0, new Command.Upgrade(LogIndex.VERSION).encode());
+        Result _ = index.apply(1, new Command.Create(1, "log").encode());
+        for (int epoch = 2; epoch <= 22; epoch += 2) {
+            var item = new AppendItem(
+                    1, 7, epoch, 0, epoch, 0, ByteBuffer.allocate(1), Command.ANY_OFFSET, Command.NO_EPOCH);
+            Result _ = index.apply(epoch, new Command.Append(1, List.of(item)).encode());
+        }
+        LogIndex restored = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(index)));
+        for (int epoch = 1; epoch <= 23; epoch++) {
+            Result result = restored.apply(100L + epoch, new Command.ResolveProducer(1, 7, epoch, 0).encode());
+            if (epoch <= 4) {
+                assertThat(result).isInstanceOf(Result.Rejected.class);
+            } else {
+                assertThat(result).isEqualTo(new Result.Opened(epoch, epoch % 2 == 0 ? epoch : 0));
+            }
+        }
+    }
 }
