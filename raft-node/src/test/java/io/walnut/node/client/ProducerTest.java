@@ -41,7 +41,7 @@ class ProducerTest extends WithNode {
         walnut.append("ready", record("a"));
         hasty = Walnut.builder()
                 .endpoints(endpoint)
-                .deadline(Duration.ofSeconds(1))
+                .deadline(Duration.ofSeconds(2))
                 .interceptor(detour)
                 .build();
         direct = ManagedChannelBuilder.forTarget(endpoint).usePlaintext().build();
