@@ -49,9 +49,11 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     private static final Duration LONGEST_DEADLINE = Duration.ofDays(36_500);
     private static final long TICK_MS = 20;
 
-    private Walnut(ClusterAccess cluster) {
-        super(cluster);
+    private final Runnable onClose;
 
+    private Walnut(ClusterAccess cluster, Runnable onClose) {
+        super(cluster);
+        this.onClose = onClose;
         ScheduledFuture<?> unused =
                 timer.scheduleWithFixedDelay(pipelines::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
         timer.execute(() -> new MemberDiscovery(cluster.transport(), cluster.router()).start());
@@ -130,9 +132,22 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
 
         /** Creates the client. Returns at once; the client connects in the background. */
         public Walnut build() {
-            return new Walnut(
-                    new ClusterAccess(transport.get().through(interceptors), new Router(endpoints), deadline));
+            return build(transport.get(), () -> {});
         }
+
+        private Walnut build(Transport over, Runnable onClose) {
+            return new Walnut(new ClusterAccess(over.through(interceptors), new Router(endpoints), deadline), onClose);
+        }
+
+        /** Creates a client of a node in this process, as {@code EmbeddedWalnut} does. Each {@link Walnut#close} runs {@code onClose}. */
+        public Walnut buildOver(Supplier<ManagedChannel> channel, Runnable onClose) {
+            return build(new Transport(endpoint -> channel.get()), onClose);
+        }
+    }
+
+    /** Returns the log of that name, without checking that it exists. */
+    public Log log(String name) {
+        return new NamedLog(this, LogNames.check(name));
     }
 
     /**
@@ -169,5 +184,6 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         pipelines.close();
         async.close();
         cluster.transport().close();
+        onClose.run();
     }
 }

@@ -105,7 +105,11 @@ final class DataDirectory implements AutoCloseable {
 
     /** Returns the directory in which the Raft group stores its log and snapshots. */
     Path raft() {
-        return directory.resolve("raft");
+        return raftIn(directory);
+    }
+
+    static Path raftIn(Path dataDirectory) {
+        return dataDirectory.resolve("raft");
     }
 
     @Override

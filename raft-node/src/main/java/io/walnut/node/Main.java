@@ -21,7 +21,7 @@ public final class Main {
 
     public static void main(String[] args) {
         AddressCache.shorten();
-        if (args.length > 0 && args[0].equals("wal") && System.getenv(LOG_LEVEL) == null) {
+        if (args.length > 0 && List.of("wal", "promote").contains(args[0]) && System.getenv(LOG_LEVEL) == null) {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");
         }
@@ -34,6 +34,7 @@ public final class Main {
     public static CommandLine commandLine() {
         List<Object> verbs = new ArrayList<>(List.of(
                 new ServerCommand(),
+                new PromoteCommand(),
                 new WalCommand(),
                 new UpCommand(),
                 new DownCommand(),

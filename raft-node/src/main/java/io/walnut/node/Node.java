@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import io.walnut.cli.Build;
+import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
@@ -90,6 +91,31 @@ public final class Node implements AutoCloseable {
         requireFree(config, "client.port", config.ports().client());
         requireFree(config, "peer.port", config.ports().peer());
         requireFree(config, "http.port", config.ports().http());
+        return open(config, member, false, onFailure);
+    }
+
+    /** Starts a node without any port, and returns its client as soon as it leads. Closing the client closes the node. */
+    static Walnut embed(NodeConfig config, Walnut.Builder client) throws StartException {
+        Node node = open(
+                config,
+                UnaryOperator.identity(),
+                true,
+                cause -> LOG.error(
+                        "data={}: the embedded logs have failed; close them and open them again",
+                        config.dataDir(),
+                        cause));
+        try {
+            EmbeddedWalnut.awaitReady(node::health, config.dataDir());
+            return node.rpc.inProcessClient(client, node::close);
+        } catch (StartException | RuntimeException e) {
+            node.close();
+            throw e;
+        }
+    }
+
+    private static Node open(
+            NodeConfig config, UnaryOperator<RaftOptions> member, boolean embedded, Consumer<Throwable> onFailure)
+            throws StartException {
         Deque<AutoCloseable> opened = new ArrayDeque<>();
         try {
             DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
@@ -100,9 +126,15 @@ public final class Node implements AutoCloseable {
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
             opened(opened, new StorageWatch(group, logs, config));
-
-            RpcServer rpc = opened(opened, RpcServer.start(config, logs, metrics));
+            RpcServer rpc = opened(
+                    opened,
+                    embedded
+                            ? RpcServer.startInProcess(config, logs, metrics)
+                            : RpcServer.start(config, logs, metrics));
             Node node = new Node(config, group, logs, rpc, metrics, opened);
+            if (embedded) {
+                return node;
+            }
             node.registerGauges();
             opened(
                     opened,
@@ -250,9 +282,14 @@ public final class Node implements AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
         stopping.set(true);
+        // A service may close its embedded logs in an interrupted thread, and the files must be closed all the same.
+        boolean interrupted = Thread.interrupted();
         closeAll(opened);
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     private static void closeAll(Deque<AutoCloseable> opened) {

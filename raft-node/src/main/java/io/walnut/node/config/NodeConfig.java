@@ -88,6 +88,11 @@ public record NodeConfig(
         return of(ConfigSources.merge(file, environment, flags));
     }
 
+    /** Parses a value of {@code cluster.peers}, like {@code id=host:peerPort:clientPort,...}. */
+    public static List<PeerConfig> parsePeers(String line) throws ConfigException {
+        return PeerList.parse(ConfigSources.merge(null, Map.of(), Map.of(Settings.PEERS_KEY, line)));
+    }
+
     static NodeConfig of(Map<String, Found> values) throws ConfigException {
         String nodeId = get(values, Settings.NODE_ID);
         List<PeerConfig> peers = PeerList.parse(values);

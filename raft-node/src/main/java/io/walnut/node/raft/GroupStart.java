@@ -8,11 +8,11 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.transport.PeerServices;
 import io.walnut.node.raft.transport.Reconnector;
 import io.walnut.node.raft.transport.UnreadyLeader;
+import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.Executors;
@@ -20,8 +20,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
@@ -37,7 +35,6 @@ import org.slf4j.LoggerFactory;
 /** Starts a member: checks its directory, starts Ratis with our log, and the timers. */
 final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
-    private static final Pattern GROUP_DIRECTORY = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
 
     /** One thread per task, because a disk or name service that hangs can hold one for any time. */
     private static final int TIMERS = 7;
@@ -51,7 +48,7 @@ final class GroupStart {
             throws IOException {
         RaftLogSeam.check();
         ReadConfirmations.check();
-        refuseOtherGroups(options);
+        GroupDirectories.check(options);
         Path directory = options.directory().resolve(options.groupId().toString());
         RaftMeta.prepare(directory, options.groupId(), options.nodeId());
         AppliedSignal applied = new AppliedSignal();
@@ -92,6 +89,7 @@ final class GroupStart {
                     options.nodeId(), options.directory(), options.wal().segmentBytes(), System::nanoTime);
             RaftGroupNode node =
                     new RaftGroupNode(options, server, division, unready, stateMachine, applied, timer, watchdog, room);
+            EmptyVoters.watch(division, directory);
             every(timer, SECOND, node.snapshotTimer()::check);
             every(timer, SECOND, node::checkAlive);
             every(timer, SECOND.multipliedBy(2), node.addresses()::check);
@@ -123,27 +121,7 @@ final class GroupStart {
         }
     }
 
-    /** Ratis would start every group that it finds. */
-    private static void refuseOtherGroups(RaftOptions options) throws IOException {
-        if (!Files.isDirectory(options.directory())) {
-            return;
-        }
-        try (Stream<Path> children = Files.list(options.directory())) {
-            for (Path child : children.toList()) {
-                String name = child.getFileName().toString();
-                if (GROUP_DIRECTORY.matcher(name).matches()
-                        && !name.equals(options.groupId().toString())) {
-                    throw new StartRefusedException(
-                            StartRefusedException.Reason.FOREIGN_DIRECTORY,
-                            options.directory(),
-                            "holds the log of another cluster: found the group " + name + ", expected "
-                                    + options.groupId());
-                }
-            }
-        }
-    }
-
-    private static RaftGroup group(RaftOptions options, RaftGroupId groupId) {
+    static RaftGroup group(RaftOptions options, RaftGroupId groupId) {
         return RaftGroup.valueOf(
                 groupId,
                 options.peers().stream()

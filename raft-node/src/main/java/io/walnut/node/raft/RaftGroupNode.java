@@ -10,6 +10,8 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.transport.PeerAddresses;
 import io.walnut.node.raft.transport.UnreadyLeader;
+import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -202,6 +204,9 @@ public final class RaftGroupNode implements AutoCloseable {
     }
 
     private List<String> troubles(DivisionInfo info) {
+        if (applied.index() < 0 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
+            return List.of("this node waits for the promoted records; a member that has them must be running");
+        }
         Optional<String> late = info.getLeaderId() == null ? Optional.empty() : stale().map(why -> "this node " + why);
         return Stream.concat(missingEntries().stream(), slowDisk().or(() -> late).stream())
                 .toList();
@@ -290,6 +295,7 @@ public final class RaftGroupNode implements AutoCloseable {
     public void close() throws IOException {
         if (closed.compareAndSet(false, true)) {
             watchdog.disarm();
+            EmptyVoters.forget(division);
             timer.shutdownNow();
             server.close();
         }

@@ -1,7 +1,9 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.log.CatchingUp;
+import io.walnut.node.raft.transport.NoPeersRpc;
 import io.walnut.node.raft.transport.WalnutRpc;
+import io.walnut.node.raft.vote.GroupKind;
 import java.io.File;
 import java.time.Duration;
 import java.util.List;
@@ -50,7 +52,8 @@ public final class RaftKeys {
     }
 
     private static void network(RaftProperties keys, RaftOptions options) {
-        keys.set("raft.rpc.type", WalnutRpc.class.getName());
+        boolean embedded = GroupKind.of(options.groupId()) == GroupKind.EMBEDDED;
+        keys.set("raft.rpc.type", (embedded ? NoPeersRpc.class : WalnutRpc.class).getName());
         if (!options.bindHost().isEmpty()) {
             GrpcConfigKeys.Server.setHost(keys, options.bindHost());
         }

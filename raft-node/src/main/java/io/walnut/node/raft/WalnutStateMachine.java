@@ -31,7 +31,6 @@ import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
@@ -246,12 +245,7 @@ public final class WalnutStateMachine extends BaseStateMachine {
 
     /** Deletes all snapshots except the latest. */
     void keepLatestSnapshot() throws IOException {
-        snapshots.cleanupOldSnapshots(new SnapshotRetentionPolicy() {
-            @Override
-            public int getNumSnapshotsRetained() {
-                return 1;
-            }
-        });
+        snapshots.keepLatest();
     }
 
     /** Returns the lowest LSN that the state needs. Thread-safe. */

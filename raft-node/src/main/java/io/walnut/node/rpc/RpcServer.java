@@ -1,15 +1,20 @@
 package io.walnut.node.rpc;
 
 import io.grpc.Server;
+import io.grpc.ServerBuilder;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.grpc.inprocess.InProcessChannelBuilder;
+import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.protobuf.services.HealthStatusManager;
 import io.grpc.protobuf.services.ProtoReflectionServiceV1;
+import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -31,23 +36,17 @@ public final class RpcServer implements AutoCloseable {
     private final HealthStatusManager health = new HealthStatusManager();
     private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
 
-    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics) {
+    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, ServerBuilder<?> transport) {
         Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
         Quotas quotas = new Quotas(config.quota(), metrics);
         this.logService = new LogService(logs, config, errors, quotas, metrics);
-        this.server = NettyServerBuilder.forAddress(
-                        new InetSocketAddress(config.bindHost(), config.ports().client()))
+        this.server = transport
                 .executor(handlers)
                 .addService(logService)
                 .intercept(quotas)
                 .addService(new ClusterService(logs))
                 .addService(health.getHealthService())
                 .addService(ProtoReflectionServiceV1.newInstance())
-                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
-                .flowControlWindow(FLOW_WINDOW_BYTES)
-                .permitKeepAliveTime(5, TimeUnit.SECONDS)
-                .permitKeepAliveWithoutCalls(true)
-                .keepAliveTime(30, TimeUnit.SECONDS)
                 .build();
         serving(false);
     }
@@ -58,7 +57,30 @@ public final class RpcServer implements AutoCloseable {
      * @throws IOException if the port cannot be bound; the message names it
      */
     public static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
-        RpcServer rpc = new RpcServer(config, logs, metrics);
+        ServerBuilder<?> port = NettyServerBuilder.forAddress(
+                        new InetSocketAddress(config.bindHost(), config.ports().client()))
+                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
+                .flowControlWindow(FLOW_WINDOW_BYTES)
+                .permitKeepAliveTime(5, TimeUnit.SECONDS)
+                .permitKeepAliveWithoutCalls(true)
+                .keepAliveTime(30, TimeUnit.SECONDS);
+        return started(new RpcServer(config, logs, metrics, port));
+    }
+
+    /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
+    public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
+        return started(new RpcServer(
+                config, logs, metrics, InProcessServerBuilder.forName(InProcessServerBuilder.generateName())));
+    }
+
+    /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */
+    public Walnut inProcessClient(Walnut.Builder client, Runnable onClose) {
+        SocketAddress address = server.getListenSockets().getFirst();
+        return client.buildOver(
+                () -> InProcessChannelBuilder.forAddress(address).disableRetry().build(), onClose);
+    }
+
+    private static RpcServer started(RpcServer rpc) throws IOException {
         try {
             rpc.server.start();
         } catch (IOException e) {

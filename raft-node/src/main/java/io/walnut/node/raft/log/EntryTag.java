@@ -12,7 +12,7 @@ import org.apache.ratis.server.raftlog.LogEntryHeader;
 public final class EntryTag {
     private EntryTag() {}
 
-    static long of(LogEntryProto entry) {
+    public static long of(LogEntryProto entry) {
         return entry.getTerm() << 8 | entry.getLogEntryBodyCase().getNumber();
     }
 

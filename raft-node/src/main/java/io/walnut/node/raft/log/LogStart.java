@@ -1,6 +1,7 @@
 package io.walnut.node.raft.log;
 
 import io.walnut.node.raft.log.VisibleEntries.Bounds;
+import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.wal.Wal;
@@ -10,6 +11,7 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
+import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 
@@ -28,10 +30,9 @@ final class LogStart {
     /**
      * Shows the entries, and hands configurations and the last metadata entry to {@code consumer}.
      *
-     * @param preserved entries before the snapshot that stay visible, for followers that were away for a short time
      * @return the last durable entry
      */
-    long run(long lastIndexInSnapshot, int preserved, Path groupDirectory, Consumer<LogEntryProto> consumer)
+    long run(long lastIndexInSnapshot, RaftGroupId groupId, Path groupDirectory, Consumer<LogEntryProto> consumer)
             throws IOException {
         TermIndex snapshot = snapshots.latest().orElse(null);
         snapshots.configuration().ifPresent(consumer);
@@ -47,6 +48,11 @@ final class LogStart {
                     groupDirectory,
                     "the log begins at " + start + ", but the last snapshot ends at " + lastIndexInSnapshot);
         }
+        // Some entries before the snapshot stay visible, for followers that were away briefly.
+        // A promoted group hides entry 0, so an empty member gets a snapshot: all promoted records or none.
+        long preserved = GroupKind.of(groupId.getUuid()) == GroupKind.PROMOTED
+                ? Math.clamp(lastIndexInSnapshot, 0, CatchingUp.PRESERVED_ENTRIES)
+                : CatchingUp.PRESERVED_ENTRIES;
         long first = Math.max(
                 knowsTermBefore(start, lastIndexInSnapshot) ? start : start + 1, lastIndexInSnapshot + 1 - preserved);
         TermIndex before = first > start ? EntryTag.termIndex(wal.tag(first - 1), first - 1) : snapshot;

@@ -121,7 +121,7 @@ public final class WalRaftLog extends RaftLogBase {
     @Override
     protected void openImpl(long lastIndexInSnapshot, Consumer<LogEntryProto> consumer) throws IOException {
         Path group = storage.getStorageDir().getRoot().toPath();
-        flushed.start(start.run(lastIndexInSnapshot, CatchingUp.PRESERVED_ENTRIES, group, consumer));
+        flushed.start(start.run(lastIndexInSnapshot, division.memberId().getGroupId(), group, consumer));
         flushed.followWal(this::fail);
         LOG.info(
                 "{}: opened startLsn={} entries={} snapshot={}",

@@ -324,8 +324,16 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     }
 
     @Override
-    public synchronized void cleanupOldSnapshots(SnapshotRetentionPolicy policy) throws IOException {
-        int keep = Math.max(1, policy.getNumSnapshotsRetained());
+    public void cleanupOldSnapshots(SnapshotRetentionPolicy policy) throws IOException {
+        keepNewest(Math.max(1, policy.getNumSnapshotsRetained()));
+    }
+
+    /** Deletes all snapshots except the latest. */
+    public void keepLatest() throws IOException {
+        keepNewest(1);
+    }
+
+    private synchronized void keepNewest(int keep) throws IOException {
         List<Snapshot> old = valid.stream().skip(keep).toList();
         valid = valid.stream().limit(keep).toList();
         for (Snapshot snapshot : old) {

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.raft.vote.EmptyVoters;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.List;
@@ -91,6 +92,7 @@ final class PeerChannels {
         public void configureChannelBuilder(ManagedChannelBuilder<?> builder) {
             PeerChecksum.send(builder);
             builder.intercept(new SingleStream());
+            builder.intercept(new EmptyVoters());
             // Its constructor has not returned yet, but the map of its options exists.
             NettyChannelBuilder netty =
                     (NettyChannelBuilder) Handles.INSTANCE.netty.get(Handles.INSTANCE.transport.get(builder));

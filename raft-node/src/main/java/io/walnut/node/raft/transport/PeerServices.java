@@ -2,6 +2,8 @@ package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.log.LeaderRequest;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
+import io.walnut.node.raft.vote.EmptyCandidates;
+import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.PromiseKeeper;
 import io.walnut.node.raft.vote.VoteGuard;
 import java.nio.file.Path;
@@ -37,6 +39,9 @@ public final class PeerServices {
             builder.intercept(LeaderRequest.INTERCEPTOR);
             builder.intercept(unready);
             builder.intercept(new VoteGuard(promises));
+            if (GroupKind.of(groupId.getUuid()) == GroupKind.PROMOTED) {
+                builder.intercept(new EmptyCandidates());
+            }
             builder.intercept(new OtherClusters(nodeId, groupId));
             builder.intercept(new UnfinishedTransfers(incoming));
             peerCalls.reversed().forEach(builder::intercept);

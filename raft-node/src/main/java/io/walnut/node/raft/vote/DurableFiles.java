@@ -16,7 +16,7 @@ public final class DurableFiles {
     private DurableFiles() {}
 
     /** Replaces the content of {@code file}. Durable on return; a crash leaves either the old content or the new. */
-    static void replace(Path file, ByteBuffer content) throws IOException {
+    public static void replace(Path file, ByteBuffer content) throws IOException {
         Path fresh = file.resolveSibling(file.getFileName() + ".new");
         try (FileChannel channel = FileChannel.open(
                 fresh, StandardOpenOption.WRITE, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING)) {

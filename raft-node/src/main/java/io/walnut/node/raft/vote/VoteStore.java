@@ -129,6 +129,27 @@ public final class VoteStore {
                         + " of group " + groupId);
     }
 
+    /** Durably gives the vote of a stopped member to another identity. */
+    public static void reassign(Path groupDirectory, UUID groupId, String peerId) throws IOException {
+        VoteTwin old = requireTwin(groupDirectory);
+        DurableFiles.replace(
+                groupDirectory.resolve(FILE_NAME),
+                new VoteTwin(groupId, peerId, old.current(), old.previous()).encode());
+    }
+
+    /** Returns the member that a stopped member voted for in its latest term, or an empty string. */
+    public static String lastVote(Path groupDirectory) throws IOException {
+        return requireTwin(groupDirectory).current().votedFor();
+    }
+
+    private static VoteTwin requireTwin(Path groupDirectory) throws IOException {
+        VoteTwin twin = readTwin(groupDirectory.resolve(FILE_NAME));
+        if (twin == null) {
+            throw new StartRefusedException(Reason.VOTE_TWIN_MISSING, groupDirectory, "the file 'votes' is missing");
+        }
+        return twin;
+    }
+
     /** Returns the stored term and vote. */
     public RaftStorageMetadata load() {
         return RaftStorageMetadata.valueOf(inMeta.term(), RaftPeerId.valueOf(inMeta.votedFor()));

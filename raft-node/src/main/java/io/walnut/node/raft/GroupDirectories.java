@@ -1,0 +1,66 @@
+package io.walnut.node.raft;
+
+import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.StartRefusedException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Finds the groups that have a directory, and refuses a start on the wrong one. */
+public final class GroupDirectories {
+    private static final Pattern NAME = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
+
+    private GroupDirectories() {}
+
+    /** Returns the ids of the groups in a directory, which may be missing. */
+    public static List<UUID> in(Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return List.of();
+        }
+        try (Stream<Path> children = Files.list(directory)) {
+            return children.map(child -> child.getFileName().toString())
+                    .filter(NAME.asMatchPredicate())
+                    .map(UUID::fromString)
+                    .toList();
+        }
+    }
+
+    static void check(RaftOptions options) throws IOException {
+        List<UUID> groups = in(options.directory());
+        for (UUID found : groups) {
+            // Ratis would start every group that it finds.
+            if (!found.equals(options.groupId())) {
+                throw refusal(options, found);
+            }
+        }
+        // A member that is alone asks for no votes, so nothing else would keep it from leading.
+        if (groups.isEmpty() && options.peers().size() == 1 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
+            throw new IOException(
+                    options.directory() + " holds no logs, but cluster.id is that of a promoted directory;"
+                            + " set node.data-dir to that directory");
+        }
+    }
+
+    private static IOException refusal(RaftOptions options, UUID found) {
+        Path directory = options.directory();
+        return switch (GroupKind.of(found)) {
+            case EMBEDDED ->
+                new IOException(directory + " holds embedded logs, not those of a cluster; run 'walnut promote' first");
+            case PROMOTING ->
+                new IOException(directory + " holds logs whose promotion was interrupted; run 'walnut promote' again");
+            case ORDINARY, PROMOTED ->
+                GroupKind.of(options.groupId()) == GroupKind.EMBEDDED
+                        ? new IOException(directory + " belongs to a member of a cluster and cannot be opened embedded;"
+                                + " start it with 'walnut server' and use Walnut.connect")
+                        : new StartRefusedException(
+                                StartRefusedException.Reason.FOREIGN_DIRECTORY,
+                                directory,
+                                "holds the log of another cluster: found the group " + found + ", expected "
+                                        + options.groupId());
+        };
+    }
+}

@@ -1,0 +1,121 @@
+package io.walnut.node.raft;
+
+import io.walnut.node.raft.log.EntryBytes;
+import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.VoteStore;
+import io.walnut.wal.Batch;
+import io.walnut.wal.Wal;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.protocol.TermIndex;
+
+/**
+ * Turns a stopped embedded group into the first member of a cluster. The segments stay as they are; the log gets one more entry,
+ * which names the members, and a snapshot that ends with it.
+ *
+ * <p>Meanwhile the directory has the name of {@link GroupKind#PROMOTING}, on which nothing starts. Every step can be repeated, so
+ * after a crash the promotion simply runs again, with the same members or others.
+ */
+public final class Promotion {
+    /** One part of the work, durable on return. */
+    @FunctionalInterface
+    public interface Step {
+        void run() throws IOException;
+    }
+
+    private Promotion() {}
+
+    /**
+     * Returns what to do, in order. The caller must hold the lock of the data directory.
+     *
+     * @param from the group that is in the directory now
+     * @param to the options with which the member will be started
+     * @param announce records the new identity for the operator, before the member can be started
+     * @throws IOException if the group cannot be promoted
+     */
+    public static List<Step> steps(UUID from, RaftOptions to, Step announce) throws IOException {
+        Path source = to.directory().resolve(from.toString());
+        Path work = to.directory().resolve(GroupKind.PROMOTING_ID.toString());
+        boolean inCluster = switch (GroupKind.of(from)) {
+            case EMBEDDED, PROMOTING -> false;
+            // Before its first election no other member has anything, and a wrong address can still be corrected.
+            case PROMOTED -> !VoteStore.lastVote(source).equals(GroupKind.EMBEDDED_MEMBER);
+            case ORDINARY -> true;
+        };
+        if (inCluster) {
+            throw new IOException(source + " already belongs to a member of a cluster; expected embedded logs."
+                    + " Start it with 'walnut server'");
+        }
+        return List.of(
+                () -> rename(source, work, to.directory()),
+                () -> appendMembers(work, to),
+                () -> snapshot(work, to),
+                () -> VoteStore.reassign(work, to.groupId(), to.nodeId()),
+                announce,
+                () -> rename(work, to.directory().resolve(to.groupId().toString()), to.directory()));
+    }
+
+    private static void rename(Path from, Path to, Path parent) throws IOException {
+        Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.syncDirectory(parent);
+    }
+
+    private static void appendMembers(Path group, RaftOptions to) throws IOException {
+        RaftConfigurationProto.Builder members = RaftConfigurationProto.newBuilder();
+        GroupStart.group(to, RaftGroupId.valueOf(to.groupId()))
+                .getPeers()
+                .forEach(peer -> members.addPeers(peer.getRaftPeerProto()));
+        try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
+            LogEntryProto entry = LogEntryProto.newBuilder()
+                    .setTerm(EntryTag.term(wal.tag(wal.endLsn() - 1)))
+                    .setIndex(wal.endLsn())
+                    .setConfigurationEntry(members)
+                    .build();
+            wal.awaitDurable(wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray()))));
+        }
+    }
+
+    /** Applies the whole log: what is on the disk of a group's only member is committed. */
+    private static void snapshot(Path group, RaftOptions to) throws IOException {
+        SnapshotStore snapshots = new SnapshotStore(group);
+        snapshots.open();
+        LogsState state = new LogsState();
+        Optional<SnapshotImage> latest = snapshots.readLatest();
+        if (latest.isPresent()) {
+            state.load(latest.get().state());
+        }
+        try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
+            long last = wal.endLsn() - 1;
+            for (long lsn = latest.map(SnapshotImage::index).orElse(-1L) + 1; lsn < last; lsn++) {
+                Optional<ByteBuffer> command = EntryBytes.command(wal.read(lsn).payload());
+                if (command.isPresent()) {
+                    ByteBuffer _ = state.apply(lsn, command.get());
+                }
+            }
+            snapshots.take(
+                    TermIndex.valueOf(EntryTag.term(wal.tag(last)), last),
+                    wal.read(last).payload(),
+                    state,
+                    wal);
+            EmptyVoters.promotedAt(group, last);
+        }
+        // An older snapshot lacks records, and must never be sent in place of this one.
+        snapshots.keepLatest();
+        DurableFiles.syncDirectory(snapshots.getSnapshotDir().toPath());
+    }
+}
