@@ -1,7 +1,6 @@
 package io.walnut.node;
 
 import static io.walnut.node.LogContractTest.record;
-import static io.walnut.node.LogContractTest.values;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -89,7 +88,7 @@ class PromoteTest {
 
     private static void assertHolds(Members members, String... expected) {
         try (Walnut walnut = Walnut.connect(members.endpoints())) {
-            assertThat(values(walnut.read("orders", 0))).containsExactly(expected);
+            assertThat(LogContractTest.values(walnut.read("orders", 0))).containsExactly(expected);
             assertThat(walnut.cursor("orders", "billing")).hasValue(1);
         }
     }
@@ -203,7 +202,7 @@ class PromoteTest {
         try (Walnut service = open(data)) {
             assertThat(promote(1, data, ONE)).contains("is in use", "stop that process");
             assertThatThrownBy(() -> open(data)).isInstanceOf(UncheckedIOException.class);
-            assertThat(values(service.read("orders", 0))).containsExactly("a", "b");
+            assertThat(LogContractTest.values(service.read("orders", 0))).containsExactly("a", "b");
         }
     }
 }

@@ -1,10 +1,15 @@
 package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.walnut.chaos.Await;
+import io.walnut.client.Gap;
+import io.walnut.client.LogReader;
+import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
 import java.io.IOException;
@@ -15,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -77,12 +83,37 @@ class DamagedLeaderTest {
             assertThat(LogContent.at(walnut, follower, LOG, records.size())).isEqualTo(records);
             assertThat(Files.readString(follower.outputFile())).doesNotContain("OutOfMemoryError");
 
+            aRecordIsLostOnlyIfEveryNodeHasDamagedIt(walnut, leader, follower, other);
+
             // It counts for commits again: now nothing can be acknowledged without it.
             cluster.kill(other.id());
             assertThat(walnut.append(LOG, Record.of("last".getBytes(StandardCharsets.UTF_8)))
                             .firstOffset())
                     .isEqualTo(records.size());
         }
+    }
+
+    private static void aRecordIsLostOnlyIfEveryNodeHasDamagedIt(Walnut walnut, NodeLayout... nodes)
+            throws IOException {
+        List<Gap> gaps = new ArrayList<>();
+        ReadOptions three = ReadOptions.from(3).max(3).onGap(gaps::add);
+        flipByte(nodes[0]);
+        flipByte(nodes[1]);
+        assertThat(offsets(walnut, three.skipLost())).containsExactly(3L, 4L, 5L);
+        flipByte(nodes[2]);
+        assertThatExceptionOfType(WalnutException.ChecksumMismatch.class)
+                .isThrownBy(() -> offsets(walnut, three))
+                .withMessageContainingAll("damaged on every node", "read on from offset 5");
+        assertThat(offsets(walnut, three.skipLost())).containsExactly(3L, 5L, 6L);
+        assertThat(gaps).containsExactly(new Gap(Gap.Kind.LOST, 4, 5));
+    }
+
+    private static List<Long> offsets(Walnut walnut, ReadOptions options) {
+        List<Long> offsets = new ArrayList<>();
+        try (LogReader reader = walnut.read(LOG, options)) {
+            reader.forEach(record -> offsets.add(record.offset()));
+        }
+        return offsets;
     }
 
     /** In the oldest segment, or back. */

@@ -118,4 +118,34 @@ class LogVerbsTest {
         assertThat(json(walnut("find", "read", "2100-01-01")).get("offset").asLong())
                 .isEqualTo(3);
     }
+
+    @Test
+    void keysAreTakenFromFilesAsWindowsSavesThemAndCompacted() throws Exception {
+        walnut("log", "create", "prices", "--compact-by-key", "--compression", "lz4")
+                .expect(0);
+        walnut(
+                        "append",
+                        "prices",
+                        lines("\ufeffapple=1\r\n\r\npear=2\r\napple=3=4"),
+                        "--key-separator",
+                        "=",
+                        "--ttl",
+                        "1h")
+                .expect(0);
+        String token = json(walnut("append", "prices", lines("pear\r\n"), "--delete"))
+                .get("token")
+                .asText();
+        assertThat(json(walnut("log", "compact", "prices"))
+                        .get("compacted_records")
+                        .asLong())
+                .isEqualTo(2);
+        JsonNode left = json(walnut("read", "prices", "--node", cluster.endpoints(), "--after", token));
+        assertThat(left.findValuesAsText("value")).containsExactly("3=4", "");
+        assertThat(left.get(0).get("ttl_ms").asLong()).isEqualTo(3_600_000);
+        assertThat(left.get(1).get("delete").asBoolean()).isTrue();
+        assertThat(json(walnut("log", "alter", "prices", "--no-compact-by-key"))
+                        .get("compact_by_key")
+                        .asBoolean())
+                .isFalse();
+    }
 }

@@ -71,7 +71,7 @@ final class ReadyWait {
                         String why = late
                                 ? " was not ready within " + timeout.toSeconds() + " s: "
                                 : " cannot become ready without a majority: ";
-                        notReady.put(node.id(), "node " + node.id() + why + lastWord(node));
+                        notReady.put(node.id(), "node " + node.id() + why + ownReason(client, node) + lastWord(node));
                     }
                     break;
                 }
@@ -101,6 +101,16 @@ final class ReadyWait {
             return status.clusterId().equals(clusterId) && status.nodeId().equals(node.id());
         } catch (WalnutException e) {
             return false; // not ready yet, or not a node
+        }
+    }
+
+    /** Returns why the node says that it is not ready, as the first part of a sentence. Empty if it does not say. */
+    private static String ownReason(Walnut client, NodeProcess node) {
+        try {
+            String reason = client.status(node.layout().endpoint()).notReady();
+            return reason.isEmpty() ? "" : reason + "; ";
+        } catch (WalnutException e) {
+            return "";
         }
     }
 

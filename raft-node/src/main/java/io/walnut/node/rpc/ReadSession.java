@@ -164,6 +164,7 @@ final class ReadSession {
     }
 
     /** Waits until the client is ready, and sends one message. Returns false if the client has cancelled the call. */
+    @SuppressWarnings("ThreadPriorityCheck")
     private boolean send(LogInfo log, Page page, boolean atEnd) {
         while (!client.isReady()) {
             if (client.isCancelled()) {

@@ -154,4 +154,20 @@ class BatchCheckTest {
                 .setSequence(sequence)
                 .build();
     }
+
+    @Test
+    void aDeleteNeedsAKeyAndNoValue() {
+        Record delete = Record.newBuilder().setDelete(true).build();
+        ByteString text = ByteString.copyFromUtf8("x");
+        for (Record bad :
+                List.of(delete, delete.toBuilder().setKey(text).setValue(text).build())) {
+            ByteString bytes = RecordBatch.newBuilder().addRecords(bad).build().toByteString();
+            assertThatThrownBy(() -> check.check(EncodedBatch.newBuilder()
+                            .setRecords(bytes)
+                            .setCount(1)
+                            .setCrc32C(BatchCheck.crc32c(bytes))
+                            .build()))
+                    .hasMessageContainingAll("record 1", "must have a key and no value");
+        }
+    }
 }

@@ -102,7 +102,7 @@ class LogIndexModelTest {
 
     private static Command producer(Random random, NaiveLogs model) {
         long log = random.nextLong(1, model.lastId() + 2);
-        long producer = 1 + random.nextInt(2);
+        long producer = 1L + random.nextInt(2);
         int epoch = Math.max(0, model.epoch(log, producer) + 1 - random.nextInt(random.nextBoolean() ? 3 : 20));
         return random.nextBoolean()
                 ? new Command.ResolveProducer(log, producer, epoch, 0)
@@ -112,7 +112,7 @@ class LogIndexModelTest {
     private static Command configure(Random random, String name, long id) {
         Map<Setting, Long> changes = new EnumMap<>(Map.of(Setting.COMPACT_BY_KEY, random.nextLong(5)));
         for (int i = random.nextInt(3); i > 0; i--) {
-            Setting setting = Setting.values()[random.nextInt(Setting.values().length)];
+            Setting setting = List.of(Setting.values()).get(random.nextInt(Setting.values().length));
             changes.put(setting, random.nextLong(3) * (setting.name().endsWith("_MS") ? 200_000 : 100));
         }
         return new Command.Configure(random.nextInt(100_000), name, id, random.nextInt(3) == 0, changes);

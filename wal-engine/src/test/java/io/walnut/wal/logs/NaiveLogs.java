@@ -151,7 +151,8 @@ final class NaiveLogs {
             case Command.Configure configure -> configure(configure);
             case Command.Expire(long timestampMs, List<Long> ids) -> {
                 for (Command due : due(timestampMs)) {
-                    if (ids.contains(due instanceof Command.Trim trim ? trim.logId() : ((Command.Seal) due).logId())) {
+                    if ((due instanceof Command.Trim trim && ids.contains(trim.logId()))
+                            || (due instanceof Command.Seal seal && ids.contains(seal.logId()))) {
                         Result _ = apply(lsn, due);
                     }
                 }
