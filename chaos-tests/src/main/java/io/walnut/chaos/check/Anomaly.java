@@ -41,5 +41,21 @@ public enum Anomaly {
     /** Two nodes led in the same term. */
     TWO_LEADERS,
     /** The term or the commit index of a running node decreased. */
-    WENT_BACK
+    WENT_BACK,
+    /** An append was accepted or refused against its expected offset. */
+    CONDITION_BROKEN,
+    /** An answer contradicts the order of the writer epochs. */
+    FENCE_BROKEN,
+    /** The parts of an atomic call did not take effect together. */
+    NOT_ATOMIC,
+    /** A cursor is not where its moves have put it. */
+    CURSOR_BROKEN,
+    /** A lease was granted, honoured or refused wrongly. */
+    LEASE_BROKEN,
+    /** The results of a worker do not match the moves of its cursor. */
+    NOT_EXACTLY_ONCE,
+    /** Retention or compaction has left records that it must remove. */
+    KEPT_TOO_LONG,
+    /** Compaction has removed a record that it must keep. */
+    COMPACTED_WRONGLY
 }

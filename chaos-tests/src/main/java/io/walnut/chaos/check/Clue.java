@@ -1,5 +1,7 @@
 package io.walnut.chaos.check;
 
+import static io.walnut.chaos.history.Fact.END;
+
 import io.walnut.chaos.history.Ids;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Append;
@@ -19,7 +21,15 @@ interface Clue {
     boolean fits(Operation operation);
 
     static Clue itself(Operation known) {
-        return known::equals;
+        return new Known(known);
+    }
+
+    /** A witness that need not be searched for. */
+    record Known(Operation witness) implements Clue {
+        @Override
+        public boolean fits(Operation operation) {
+            return witness.equals(operation);
+        }
     }
 
     /** Matches answers that have this record at this offset. */
@@ -125,13 +135,13 @@ interface Clue {
         return switch (operation) {
             case Read read -> read.mode() == Mode.LINEARIZABLE;
             case Describe describe -> describe.mode() == Mode.LINEARIZABLE;
-            case Append _, Trim _, Status _ -> false;
+            case Append _, Trim _, Status _ -> operation.has(END);
         };
     }
 
     private static long end(Operation operation) {
         return switch (operation) {
-            case Append append -> append.call().ok() ? append.firstOffset() + append.count() : Operation.UNKNOWN;
+            case Append append -> append.call().ok() ? append.firstOffset() + append.count() : append.get(END);
             case Read read -> read.records().isEmpty() ? read.end() : Math.max(read.to(), read.end());
             case Describe describe -> describe.end();
             case Trim trim -> trim.call().ok() ? trim.before() : Operation.UNKNOWN;
@@ -143,7 +153,7 @@ interface Clue {
         return switch (operation) {
             case Read read -> read.end();
             case Describe describe -> describe.end();
-            case Append _, Trim _, Status _ -> Operation.UNKNOWN;
+            case Append _, Trim _, Status _ -> operation.get(END);
         };
     }
 

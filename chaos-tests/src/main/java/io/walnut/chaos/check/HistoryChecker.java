@@ -1,6 +1,7 @@
 package io.walnut.chaos.check;
 
 import io.walnut.chaos.history.Operation;
+import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.history.Operation.Status;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -11,20 +12,22 @@ import java.util.TreeMap;
 
 /**
  * Judges a history of several logs. Each log is judged independently, which is enough because linearizability is a local
- * property. Does not keep the operations in memory. Not thread-safe.
+ * property. Keeps only the operations that {@link Rules} needs in memory. Not thread-safe.
  */
 public final class HistoryChecker {
     private final Map<String, LogChecker> logs = new HashMap<>();
     private final StatusChecker statuses = new StatusChecker();
     private final Witnesses witnesses = new Witnesses();
+    private final Rules rules = new Rules(logs);
     private long operations;
 
     /** Adds an operation. The order does not matter. */
     public void add(Operation operation) {
         operations++;
+        rules.add(operation);
         if (operation instanceof Status status) {
             statuses.add(status);
-        } else {
+        } else if (!operation.is(Action.WRONG_CLOCK)) {
             logs.computeIfAbsent(operation.call().log(), log -> new LogChecker())
                     .add(operation);
         }
@@ -35,10 +38,12 @@ public final class HistoryChecker {
         Map<Anomaly, Long> counts = new EnumMap<>(Anomaly.class);
         List<Violation> violations = new ArrayList<>();
         Map<String, Long> trimmed = new TreeMap<>();
-        boolean conclusive = !logs.isEmpty();
+        logs.values().forEach(LogChecker::judge);
+        rules.judge();
+        boolean conclusive = !logs.isEmpty() && rules.conclusive();
         for (Map.Entry<String, LogChecker> log : new TreeMap<>(logs).entrySet()) {
             LogChecker checker = log.getValue();
-            take(checker.judge(), log.getKey(), counts, violations);
+            take(checker.findings(), log.getKey(), counts, violations);
             conclusive &= checker.conclusive();
             if (checker.trimmed()) {
                 trimmed.put(log.getKey(), checker.operations());

@@ -6,6 +6,13 @@ import static io.walnut.chaos.check.Anomaly.HOLE;
 import static io.walnut.chaos.check.Anomaly.LOST;
 import static io.walnut.chaos.check.Anomaly.TORN_BATCH;
 import static io.walnut.chaos.check.Anomaly.TRIM_UNDONE;
+import static io.walnut.chaos.history.Fact.COMPACTED;
+import static io.walnut.chaos.history.Fact.END;
+import static io.walnut.chaos.history.Fact.KEEP_DELETES_MS;
+import static io.walnut.chaos.history.Fact.MAX_AGE_MS;
+import static io.walnut.chaos.history.Fact.MAX_BYTES;
+import static io.walnut.chaos.history.Fact.MAX_RECORDS;
+import static io.walnut.chaos.history.Fact.START;
 
 import io.walnut.chaos.history.Ids;
 import io.walnut.chaos.history.Operation;
@@ -40,6 +47,9 @@ final class LogChecker {
     private long unseen; // number of records of appends with an unknown outcome that nobody saw
     private long toldEnd; // the highest end in any answer
     private boolean trimmed;
+    private boolean compacted; // missing records are left to CompactionRule
+    private boolean retained; // how far the start may move is left to RetentionRule
+
     private long operations;
 
     void add(Operation operation) {
@@ -50,6 +60,14 @@ final class LogChecker {
             }
         }
         operations++;
+        if (!operation.call().ok() && operation.has(END)) { // a refusal that names the end
+            bounds(
+                    operation.call().invoked(),
+                    operation.call().returned(),
+                    Mode.LINEARIZABLE,
+                    operation.get(START),
+                    operation.get(END));
+        }
         switch (operation) {
             case Append append -> append(append);
             case Read read -> read(read);
@@ -57,6 +75,29 @@ final class LogChecker {
             case Trim trim -> trim(trim);
             case Status _ -> {} // not about a log
         }
+    }
+
+    private void settings(Describe command) {
+        compacted |= command.has(KEEP_DELETES_MS);
+        if (command.has(MAX_RECORDS) || command.has(MAX_BYTES) || command.has(MAX_AGE_MS)) {
+            retained = true;
+            starts.trimmedSince(Long.MAX_VALUE, command.call().invoked());
+        }
+    }
+
+    /** Returns the offset of a batch, or a negative number if no answer shows that it is in the log. */
+    long offsetOf(Append append) {
+        for (int i = 0; i < append.count(); i++) {
+            long offset = order.offsetOf(append.firstId() + i);
+            if (offset >= 0) {
+                return offset - i;
+            }
+        }
+        return Operation.UNKNOWN;
+    }
+
+    Findings findings() {
+        return findings;
     }
 
     private void append(Append append) {
@@ -83,7 +124,8 @@ final class LogChecker {
         // Also if the read failed later: the records that arrived were in the log.
         long expected = read.from();
         for (Run run : read.records()) {
-            if (run.offset() != expected) {
+            if (run.offset() < expected
+                    || (run.offset() > expected && (!read.has(COMPACTED) || run.endOffset() > read.to()))) {
                 findings.add(HOLE, expected, "a read continued with offset " + run.offset(), Clue.itself(read));
             }
             order.put(run);
@@ -123,6 +165,7 @@ final class LogChecker {
 
     private void describe(Describe describe) {
         asked.add(describe.node());
+        settings(describe);
         if (describe.call().ok()) {
             bounds(
                     describe.call().invoked(),
@@ -187,7 +230,9 @@ final class LogChecker {
         order.findOutOfOrder();
         long end = Math.max(order.end(), toldEnd);
         if (finals.complete()) {
-            findHoles();
+            if (!compacted) {
+                findHoles();
+            }
             if (end > finals.end()) {
                 findings.add(
                         LOST,
@@ -215,8 +260,9 @@ final class LogChecker {
         return finals.complete(asked);
     }
 
+    /** Returns whether the log was trimmed, and in no way that the search does not know. */
     boolean trimmed() {
-        return trimmed;
+        return trimmed && !retained && !compacted;
     }
 
     long operations() {
@@ -251,7 +297,7 @@ final class LogChecker {
             ends.batch(base, append.count());
         }
         // Missing records below the start may have been there before the trim.
-        if (there > 0 && lastMissing >= 0 && finals.complete() && base + lastMissing >= finals.start()) {
+        if (!compacted && there > 0 && lastMissing >= 0 && finals.complete() && base + lastMissing >= finals.start()) {
             findings.add(
                     TORN_BATCH,
                     Math.max(base, 0),

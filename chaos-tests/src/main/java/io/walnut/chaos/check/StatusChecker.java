@@ -5,11 +5,11 @@ import static io.walnut.chaos.check.Anomaly.WENT_BACK;
 
 import io.walnut.chaos.history.Operation.Status;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.ToLongFunction;
 
 /**
  * Checks what nodes report about themselves: a term has at most one leader, and the term and the commit index of a running node
@@ -49,33 +49,22 @@ final class StatusChecker {
     }
 
     private void judge(List<Status> life) {
-        List<Status> asked = new ArrayList<>(life);
-        asked.sort(Comparator.comparingLong(status -> status.call().invoked()));
-        life.sort(Comparator.comparingLong(status -> status.call().returned()));
-        Status term = life.getFirst(); // the highest term in an answer before the current call
-        Status commit = term;
-        int told = 0;
-        for (Status status : asked) {
-            while (life.get(told).call().returned() < status.call().invoked()) {
-                Status before = life.get(told++);
-                term = before.term() > term.term() ? before : term;
-                commit = before.commitIndex() > commit.commitIndex() ? before : commit;
-            }
-            if (told > 0 && status.term() < term.term()) {
-                wentBack("the term", term, status, term.term(), status.term());
-            }
-            if (told > 0 && status.commitIndex() < commit.commitIndex()) {
-                wentBack("the commit index", commit, status, commit.commitIndex(), status.commitIndex());
-            }
-        }
+        neverDecreases("the term", life, Status::term);
+        neverDecreases("the commit index", life, Status::commitIndex);
     }
 
-    private void wentBack(String what, Status before, Status after, long from, long to) {
-        findings.add(
-                WENT_BACK,
-                to,
-                what + " of node " + after.node() + " went back from " + from + " to " + to + " without a restart",
-                Clue.itself(before),
-                Clue.itself(after));
+    private void neverDecreases(String what, List<Status> life, ToLongFunction<Status> number) {
+        Timeline timeline = new Timeline();
+        life.forEach(status -> timeline.saw(status, number.applyAsLong(status)));
+        timeline.check((before, after) -> {
+            long to = number.applyAsLong((Status) after);
+            findings.add(
+                    WENT_BACK,
+                    to,
+                    what + " of node " + life.getFirst().node() + " went back from "
+                            + number.applyAsLong((Status) before) + " to " + to + " without a restart",
+                    Clue.itself(before),
+                    Clue.itself(after));
+        });
     }
 }

@@ -22,6 +22,9 @@ final class Witnesses {
             this.log = log;
             this.finding = finding;
             this.found = new Operation[finding.clues().size()];
+            for (int i = 0; i < found.length; i++) {
+                found[i] = finding.clues().get(i) instanceof Clue.Known(Operation witness) ? witness : null;
+            }
         }
 
         private void look(Operation operation) {

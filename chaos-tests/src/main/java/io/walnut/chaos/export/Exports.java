@@ -2,14 +2,17 @@ package io.walnut.chaos.export;
 
 import io.walnut.chaos.history.Events;
 import io.walnut.chaos.history.Operation;
+import io.walnut.chaos.history.Operation.Action;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -159,6 +162,7 @@ public final class Exports {
         private final long limit;
         private long invoked;
         private boolean over;
+        private final Set<String> withSettings = new HashSet<>();
 
         Cut(Form form, Form.Writer writer, long limit) {
             this.form = form;
@@ -171,15 +175,27 @@ public final class Exports {
             over |= invoked == limit;
             if (!over) {
                 invoked++;
-                writer.invoked(operation);
+                if (operation.is(Action.CREATE) && !operation.call().facts().isEmpty()) {
+                    withSettings.add(operation.call().log());
+                }
+                if (fits(operation)) {
+                    writer.invoked(operation);
+                }
             }
         }
 
         @Override
         public void returned(Operation operation) throws IOException {
-            if (!over) {
+            if (!over && fits(operation)) {
                 writer.returned(operation);
             }
+        }
+
+        /** The models of other checkers know no commands, and would take retention and compaction for a loss. */
+        private boolean fits(Operation operation) {
+            return form instanceof HistoryEdn
+                    || !(operation.action() != null
+                            || withSettings.contains(operation.call().log()));
         }
     }
 }

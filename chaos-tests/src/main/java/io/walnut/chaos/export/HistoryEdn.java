@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Collectors;
 
 /** The format of Jepsen's tools, with everything that the history contains. */
 final class HistoryEdn implements Form {
@@ -42,7 +43,8 @@ final class HistoryEdn implements Form {
 
         @Override
         public void returned(Operation operation) throws IOException {
-            file.returned(operation, f(operation), "{" + request(operation) + answer(operation) + "}");
+            file.returned(
+                    operation, f(operation), "{" + request(operation) + answer(operation) + facts(operation) + "}");
         }
 
         @Override
@@ -57,7 +59,9 @@ final class HistoryEdn implements Form {
     }
 
     private static String f(Operation operation) {
-        return operation.getClass().getSimpleName().toLowerCase(Locale.ROOT);
+        return operation.action() != null
+                ? String.valueOf(operation.action())
+                : operation.getClass().getSimpleName().toLowerCase(Locale.ROOT);
     }
 
     private static String request(Operation operation) {
@@ -78,10 +82,17 @@ final class HistoryEdn implements Form {
                 ", :records [" + records(read.records()) + "]" + known("start", read.start())
                         + known("end", read.end())
                         + (read.waited() == 0 ? "" : ", :waited " + read.waited());
+            case Describe _ when operation.action() != null -> "";
             case Describe describe -> known("start", describe.start()) + known("end", describe.end());
             case Trim trim -> known("start", trim.start());
             case Status _ -> "";
         };
+    }
+
+    private static String facts(Operation operation) {
+        return operation.call().facts().entrySet().stream()
+                .map(fact -> known(fact.getKey().toString(), fact.getValue()))
+                .collect(Collectors.joining());
     }
 
     private static String observer(Operation.Mode mode, String node) {

@@ -53,6 +53,7 @@ public final class Nemesis {
 
     private final CountDownLatch stopped = new CountDownLatch(1);
     private final List<Injected> injected = Collections.synchronizedList(new ArrayList<>());
+    private final List<Injected> wrongClocks = new ArrayList<>();
     private final List<String> ended = new ArrayList<>();
 
     /**
@@ -186,9 +187,13 @@ public final class Nemesis {
                     failure.addSuppressed(e);
                 }
             }
+            long healed = each.over == NOT_OVER ? clock.getAsLong() : each.over;
+            Injected fault = new Injected(each.fault.name(), each.fault.faultClass(), each.hit, each.at, healed);
             if (!each.hit.isEmpty()) {
-                long healed = each.over == NOT_OVER ? clock.getAsLong() : each.over;
-                injected.add(new Injected(each.fault.name(), each.fault.faultClass(), each.hit, each.at, healed));
+                injected.add(fault);
+            }
+            if (each.fault instanceof ClockFault) {
+                wrongClocks.add(fault);
             }
         }
         if (failure != null) {
@@ -218,5 +223,10 @@ public final class Nemesis {
     /** Returns all faults that were injected and healed so far, in the order of their healing. */
     public List<Injected> injected() {
         return List.copyOf(injected);
+    }
+
+    /** Returns the clock faults so far, including those that no node was seen to notice. For the thread that injects the faults. */
+    public List<Injected> wrongClocks() {
+        return List.copyOf(wrongClocks);
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.chaos.history;
 
+import io.walnut.chaos.history.Operation.Action;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -38,7 +39,7 @@ public final class Events {
     }
 
     /**
-     * Plays a history to a listener. Status calls are left out.
+     * Plays a history to a listener. Status calls and wrong clocks are left out.
      *
      * @return number of operations played
      * @throws HistoryFormatException if the file is not a history
@@ -54,7 +55,7 @@ public final class Events {
             long read = 0;
             for (Operation next = history.next(); next != null; next = history.next()) {
                 long invoked = next.call().invoked();
-                if (next instanceof Operation.Status) {
+                if (next instanceof Operation.Status || next.is(Action.WRONG_CLOCK)) {
                     continue;
                 }
                 int part = (int) (read++ / PART);
@@ -75,7 +76,7 @@ public final class Events {
         long read = 0;
         try (HistoryReader history = new HistoryReader(file)) {
             for (Operation next = history.next(); next != null; next = history.next()) {
-                if (next instanceof Operation.Status) {
+                if (next instanceof Operation.Status || next.is(Action.WRONG_CLOCK)) {
                     continue; // not a call to a log
                 }
                 waiting.add(new Event(next.call().invoked(), false, read, next));

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.io.JsonEOFException;
+import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.history.Operation.Append;
 import io.walnut.chaos.history.Operation.Describe;
 import io.walnut.chaos.history.Operation.Mode;
@@ -17,8 +18,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a history that {@link HistoryWriter} has written, one operation at a time. Not thread-safe. */
@@ -39,6 +42,8 @@ public final class HistoryReader implements AutoCloseable {
     private String error = "";
     private String mode = "";
     private String node = "";
+    private String action = "";
+    private final Map<Fact, Long> facts = new EnumMap<>(Fact.class);
     private int client;
     private long sequence;
     private int count;
@@ -131,7 +136,8 @@ public final class HistoryReader implements AutoCloseable {
     }
 
     private void clear() {
-        op = log = outcome = error = mode = node = "";
+        op = log = outcome = error = mode = node = action = "";
+        facts.clear();
         process = client = count = -1;
         invoked = returned = from = before = Long.MIN_VALUE;
         sequence = offset = start = end = started = term = commit = Operation.UNKNOWN;
@@ -166,8 +172,21 @@ public final class HistoryReader implements AutoCloseable {
             case "term" -> term = json.getLongValue();
             case "leads" -> leads = json.getBooleanValue();
             case "commit" -> commit = json.getLongValue();
+            case "action" -> action = json.getText();
+            case "facts" -> readFacts();
             case "records" -> records = records();
             default -> throw wrong("unknown field '" + name + "'");
+        }
+    }
+
+    private void readFacts() throws IOException {
+        if (json.currentToken() != JsonToken.START_OBJECT) {
+            throw wrong("found " + json.getText() + ", expected 'facts' to be an object of numbers");
+        }
+        for (String name = json.nextFieldName(); name != null; name = json.nextFieldName()) {
+            json.nextToken();
+            inRange("'" + name + "'", json.getLongValue(), 0, MOST_RECORDS);
+            facts.put(oneOf(Fact.class, "fact", name), json.getLongValue());
         }
     }
 
@@ -194,7 +213,9 @@ public final class HistoryReader implements AutoCloseable {
     }
 
     private Operation operation() throws HistoryFormatException {
-        if (invoked == Long.MIN_VALUE || returned == Long.MIN_VALUE || (log.isEmpty() && !op.equals("status"))) {
+        if (invoked == Long.MIN_VALUE
+                || returned == Long.MIN_VALUE
+                || (log.isEmpty() && !op.equals("status") && !action.equals("wrong_clock"))) {
             throw wrong("an operation has 'log', 'invoked' and 'returned'");
         }
         for (Run run : records) {
@@ -214,7 +235,7 @@ public final class HistoryReader implements AutoCloseable {
             inRange("'client'", client, 0, LARGEST_CLIENT);
             inRange("'sequence'", sequence, 0, MOST_RECORDS - Math.max(count, 0));
         }
-        Call call = new Call(process, log, invoked, returned, oneOf(Outcome.class, "outcome", outcome), error);
+        Call call = new Call(process, log, invoked, returned, oneOf(Outcome.class, "outcome", outcome), error, facts);
         return switch (op) {
             case "append" -> new Append(call, Ids.of(client, sequence), count, offset(call), ordered);
             case "read" ->
@@ -229,8 +250,9 @@ public final class HistoryReader implements AutoCloseable {
                         waited);
             case "describe" -> new Describe(call, oneOf(Mode.class, "mode", mode), node, start, end);
             case "trim" -> new Trim(call, required("before", before), start);
+            case "command" -> Operation.command(call, oneOf(Action.class, "action", action));
             case "status" -> status(call);
-            default -> throw wrong("op is '" + op + "'; expected append, read, describe, trim or status");
+            default -> throw wrong("op is '" + op + "'; expected append, read, describe, command, trim or status");
         };
     }
 

@@ -16,6 +16,7 @@ import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Map;
 
 /** Writes a history: one JSON object per line for each operation, in the order in which they are added. Thread-safe. */
 public final class HistoryWriter implements AutoCloseable {
@@ -53,7 +54,11 @@ public final class HistoryWriter implements AutoCloseable {
     private static void write(JsonGenerator json, Operation operation) throws IOException {
         Call call = operation.call();
         json.writeStartObject();
-        json.writeStringField("op", operation.getClass().getSimpleName().toLowerCase(Locale.ROOT));
+        json.writeStringField(
+                "op",
+                operation.action() != null
+                        ? "command"
+                        : operation.getClass().getSimpleName().toLowerCase(Locale.ROOT));
         json.writeNumberField("process", call.process());
         if (!call.log().isEmpty()) {
             json.writeStringField("log", call.log());
@@ -64,7 +69,16 @@ public final class HistoryWriter implements AutoCloseable {
         if (!call.error().isEmpty()) {
             json.writeStringField("error", call.error());
         }
+        if (!call.facts().isEmpty()) {
+            json.writeObjectFieldStart("facts");
+            for (Map.Entry<Fact, Long> fact : call.facts().entrySet()) {
+                json.writeNumberField(fact.getKey().toString(), fact.getValue());
+            }
+            json.writeEndObject();
+        }
         switch (operation) {
+            case Describe _
+            when operation.action() != null -> json.writeStringField("action", String.valueOf(operation.action()));
             case Append append -> {
                 json.writeNumberField("client", Ids.client(append.firstId()));
                 json.writeNumberField("sequence", Ids.sequence(append.firstId()));

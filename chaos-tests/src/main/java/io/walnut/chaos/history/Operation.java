@@ -1,6 +1,8 @@
 package io.walnut.chaos.history;
 
 import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** A call of a client to a log or a node, with its answer. */
 public sealed interface Operation {
@@ -8,6 +10,35 @@ public sealed interface Operation {
 
     /** Stands for a number that the answer does not contain. */
     long UNKNOWN = -1;
+
+    default boolean has(Fact fact) {
+        return call().facts().containsKey(fact);
+    }
+
+    /** Returns a fact of the call, or {@link #UNKNOWN}. */
+    default long get(Fact fact) {
+        return call().facts().getOrDefault(fact, UNKNOWN);
+    }
+
+    /** Returns the action of a command, and null for any other operation. */
+    default @Nullable Action action() {
+        return null;
+    }
+
+    default boolean is(Action wanted) {
+        return action() == wanted;
+    }
+
+    /** Returns a call that neither adds nor reads records. Its arguments and its answer are its facts. */
+    static Describe command(Call call, Action action) {
+        return new Describe(
+                call,
+                Mode.LINEARIZABLE,
+                "",
+                call.facts().getOrDefault(Fact.START, UNKNOWN),
+                call.facts().getOrDefault(Fact.END, UNKNOWN),
+                action);
+    }
 
     /**
      * An append of one batch.
@@ -63,18 +94,33 @@ public sealed interface Operation {
             return new Read(call, Mode.TAIL, node, from, List.of(), UNKNOWN, UNKNOWN, waited);
         }
 
-        /** Returns the offset after the last record received, or the requested offset if there is none. */
+        /** Returns the offset after the last record or gap received, or the requested offset if there is none. */
         public long to() {
+            if (has(Fact.COMPACTED)) {
+                return from
+                        + get(Fact.COMPACTED)
+                        + records.stream().mapToLong(Run::count).sum();
+            }
             return records.isEmpty() ? from : records.getLast().endOffset();
         }
     }
 
     /**
-     * A query of the start and the end of a log.
+     * A query of the start and the end of a log, or a {@link #command}, whose answer may name them as well.
      *
      * @param node the node that was asked; empty if the client chose one
      */
-    record Describe(Call call, Mode mode, String node, long start, long end) implements Operation {}
+    record Describe(
+            Call call,
+            Mode mode,
+            String node,
+            long start,
+            long end,
+            @Nullable Action action) implements Operation {
+        public Describe(Call call, Mode mode, String node, long start, long end) {
+            this(call, mode, node, start, end, null);
+        }
+    }
 
     /**
      * A trim.
@@ -93,6 +139,25 @@ public sealed interface Operation {
      */
     record Status(Call call, String node, long started, long term, boolean leads, long commitIndex)
             implements Operation {}
+
+    /** What a command does. A history knows one cursor per log, and each process is an owner of leases. */
+    enum Action {
+        CREATE,
+        DETAILS,
+        FENCE,
+        LEASE,
+        EXTEND,
+        RELEASE,
+        MOVE,
+        COMPACT,
+        /** Not a call, and about no log: the wall clock of a node may have been wrong during this time. */
+        WRONG_CLOCK;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
 
     /** What is promised about the answer of a read or a describe. */
     enum Mode {

@@ -26,13 +26,17 @@ public final class OperationText {
 
     /** Returns the call and its answer, without the process and the times. */
     public static String call(Operation operation) {
-        return request(operation) + ": " + answer(operation);
+        return request(operation) + ": " + answer(operation)
+                + (operation.call().facts().isEmpty()
+                        ? ""
+                        : " " + operation.call().facts());
     }
 
     private static String request(Operation operation) {
         return switch (operation) {
             case Append append -> "append " + ids(append.firstId(), append.count());
             case Read read -> mode(read.mode()) + " read" + at(read.node()) + " from offset " + read.from();
+            case Describe _ when operation.action() != null -> String.valueOf(operation.action());
             case Describe describe -> mode(describe.mode()) + " query of the bounds" + at(describe.node());
             case Trim trim -> "trim before offset " + trim.before();
             case Status status -> "status" + at(status.node());
@@ -50,6 +54,7 @@ public final class OperationText {
                 records(read.records())
                         + (read.waited() == 0 ? "" : " in " + read.waited() + " ns")
                         + bounds(read.start(), read.end());
+            case Describe _ when operation.action() != null -> operation.call().ok() ? "done" : "";
             case Describe describe -> bounds(describe.start(), describe.end());
             case Trim trim -> trim.call().ok() ? "done" + bounds(trim.start(), Operation.UNKNOWN) : "";
             case Status status ->

@@ -2,6 +2,7 @@ package io.walnut.chaos.report;
 
 import io.walnut.chaos.history.HistoryReader;
 import io.walnut.chaos.history.Operation;
+import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.history.Operation.Mode;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -54,6 +55,7 @@ final class Neighbours {
         if (operation.call().returned() < axis.from()
                 || operation.call().invoked() > axis.to()
                 || operation instanceof Operation.Status
+                || operation.is(Action.WRONG_CLOCK)
                 || (operation instanceof Operation.Read read && read.mode() == Mode.FINAL)) {
             return;
         }

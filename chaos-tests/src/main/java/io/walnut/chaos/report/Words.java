@@ -31,6 +31,14 @@ final class Words {
             case UNEXPLAINED -> "No order of the calls explains their answers";
             case TWO_LEADERS -> "Two nodes led in the same term";
             case WENT_BACK -> "The term or commit index of a running node decreased";
+            case CONDITION_BROKEN -> "An append was accepted or refused against its expected offset";
+            case FENCE_BROKEN -> "An answer contradicts the order of the writer epochs";
+            case NOT_ATOMIC -> "The parts of an atomic call did not take effect together";
+            case CURSOR_BROKEN -> "A cursor is not where its moves have put it";
+            case LEASE_BROKEN -> "A lease was granted, honoured or refused wrongly";
+            case NOT_EXACTLY_ONCE -> "The results of a worker do not match the moves of its cursor";
+            case KEPT_TOO_LONG -> "Retention or compaction has left records that it must remove";
+            case COMPACTED_WRONGLY -> "Compaction has removed a record that it must keep";
         };
     }
 

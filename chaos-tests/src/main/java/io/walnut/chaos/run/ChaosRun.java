@@ -7,8 +7,11 @@ import io.walnut.chaos.cluster.ThreadDumps;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.fault.Nemesis;
+import io.walnut.chaos.history.Call;
 import io.walnut.chaos.history.Events;
 import io.walnut.chaos.history.HistoryWriter;
+import io.walnut.chaos.history.Operation;
+import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.workload.Clients;
 import io.walnut.chaos.workload.FinalReads;
 import io.walnut.chaos.workload.Pace;
@@ -157,7 +160,7 @@ public final class ChaosRun {
     private final Cluster cluster;
     private final Settings settings;
     private final Path directory;
-    private final List<String> logs;
+    private List<String> logs;
     private volatile Phase phase = Phase.STARTING;
     private volatile boolean stopped;
     private volatile @Nullable Recorder recorder;
@@ -217,6 +220,11 @@ public final class ChaosRun {
                     throw e;
                 }
                 brokenOff = "healing took too long and was abandoned";
+            }
+            for (Nemesis.Injected fault :
+                    injector.wrongClocks()) { // a request may carry the wrong time until its deadline
+                records.add(Operation.command(
+                        Call.ok(0, "", fault.begun(), fault.healed() + DEADLINE.toNanos()), Action.WRONG_CLOCK));
             }
             faultFile.write(injector.injected());
         }
@@ -278,7 +286,7 @@ public final class ChaosRun {
 
     private void underFaults(Recorder records, Nemesis injector, FaultFile faultFile) throws Exception {
         try (Walnut walnut = client(LAST_DEADLINE)) {
-            logs.forEach(walnut::createLogIfAbsent);
+            logs = settings.workload.createLogs(walnut, records, logs);
         }
         phase = Phase.RUNNING;
         Clients.Settings workload = new Clients.Settings(
@@ -305,6 +313,7 @@ public final class ChaosRun {
         phase = Phase.READING;
         try (Walnut walnut = client(LAST_DEADLINE)) {
             awaitQuiet(walnut);
+            settings.workload.finish(walnut, records);
             FinalReads reads = new FinalReads(walnut, records, LAST_DEADLINE);
             for (String log : logs) {
                 for (Cluster.Node node : cluster.nodes()) {

@@ -89,7 +89,7 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
         rows.add(row("acknowledged records", sum(ledger.runs(), "acknowledged"), ""));
         rows.add(row(
                 "records lost or overwritten",
-                anomalies(ledger, "LOST", "HOLE", "DIVERGENT", "TRIMMED_TOO_EARLY"),
+                anomalies(ledger, "LOST", "HOLE", "DIVERGENT", "TRIMMED_TOO_EARLY", "COMPACTED_WRONGLY"),
                 "0"));
         rows.add(row("records duplicated", anomalies(ledger, "DUPLICATE"), "0"));
         rows.add(row("records out of order", anomalies(ledger, "REORDERED", "SKIPPED"), "0"));

@@ -37,10 +37,16 @@ final class Batches {
 
     /** Returns a new batch of one to five records. */
     Batch next() {
-        Record[] records = new Record[1 + random.nextInt(LARGEST_BATCH)];
+        return next(
+                1 + random.nextInt(LARGEST_BATCH),
+                Payload.SMALLEST_BYTES + random.nextInt(LARGEST_RECORD - Payload.SMALLEST_BYTES));
+    }
+
+    /** Returns a new batch of so many records of this size. */
+    Batch next(int count, int bytes) {
+        Record[] records = new Record[count];
         long firstId = Ids.of(client, sequence);
         sequence += records.length;
-        int bytes = Payload.SMALLEST_BYTES + random.nextInt(LARGEST_RECORD - Payload.SMALLEST_BYTES);
         for (int i = 0; i < records.length; i++) {
             records[i] = Record.of(Payload.of(firstId + i, bytes));
         }

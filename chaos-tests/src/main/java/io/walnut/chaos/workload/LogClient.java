@@ -89,9 +89,9 @@ final class LogClient {
         }
     }
 
-    /** Reads at most {@code max} records, linearizably. */
-    void read(long from, int max) {
-        read(from, max, walnut);
+    /** Reads at most {@code max} records, linearizably, and returns the offset after the last one. */
+    long read(long from, int max) {
+        return read(walnut, ReadOptions.from(from).max(max), Mode.LINEARIZABLE, "");
     }
 
     /** Does the same with another client, which may be connected to other nodes. */
@@ -104,7 +104,7 @@ final class LogClient {
         read(walnut, ReadOptions.from(from).max(max).at(node.endpoint()), Mode.COMMITTED, node.id());
     }
 
-    private void read(Walnut by, ReadOptions options, Mode mode, String node) {
+    private long read(Walnut by, ReadOptions options, Mode mode, String node) {
         Runs runs = new Runs();
         long from = options.from();
         long invoked = caller.now();
@@ -123,6 +123,7 @@ final class LogClient {
             }
             caller.add(refused(caller.failed(invoked, e), e, mode, node, from));
         }
+        return from;
     }
 
     /** Returns a read that was refused, with the bounds of the log that the error names. */

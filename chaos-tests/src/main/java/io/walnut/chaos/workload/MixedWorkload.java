@@ -20,7 +20,7 @@ final class MixedWorkload implements Workload {
 
     @Override
     public String text() {
-        return "all of the others at once";
+        return "append-read, tail, pipeline and trim at once";
     }
 
     @Override

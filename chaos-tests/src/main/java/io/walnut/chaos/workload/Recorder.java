@@ -14,6 +14,7 @@ public final class Recorder {
     private final LongAdder operations = new LongAdder();
     private final LongAdder acknowledged = new LongAdder();
     private final AtomicInteger processes = new AtomicInteger();
+    private final AtomicInteger groups = new AtomicInteger();
 
     public Recorder(HistoryWriter history) {
         this.history = history;
@@ -27,6 +28,11 @@ public final class Recorder {
     /** Returns a number that no other process of the run has. It also identifies the records that the process appends. */
     public int newProcess() {
         return processes.incrementAndGet();
+    }
+
+    /** Returns a number that no other atomic call of the run has. */
+    int newGroup() {
+        return groups.incrementAndGet();
     }
 
     public void add(Operation operation) {

@@ -13,6 +13,15 @@ public interface Workload {
     /** Returns a description in one sentence. */
     String text();
 
+    /** Creates the logs of a run and returns their names. A workload may use others than the suggested ones. */
+    default List<String> createLogs(Walnut walnut, Recorder recorder, List<String> suggested) {
+        suggested.forEach(walnut::createLogIfAbsent);
+        return suggested;
+    }
+
+    /** Called when the clients have stopped and all faults are healed. Afterwards the logs must not change by themselves. */
+    default void finish(Walnut walnut, Recorder recorder) throws InterruptedException {}
+
     /** Creates one client. */
     Client client(Context context);
 

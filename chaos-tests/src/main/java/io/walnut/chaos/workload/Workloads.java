@@ -7,8 +7,10 @@ import java.util.stream.Stream;
 public final class Workloads {
     private static final List<Workload> SINGLE =
             List.of(new AppendReadWorkload(), new TailWorkload(), new PipelineWorkload(), new TrimWorkload());
-    private static final List<Workload> ALL =
-            Stream.concat(SINGLE.stream(), Stream.of(new MixedWorkload(SINGLE))).toList();
+    private static final List<Workload> ALL = Stream.of(
+                    SINGLE, List.of(new MixedWorkload(SINGLE)), ServiceWorkload.all())
+            .<Workload>flatMap(List::stream)
+            .toList();
 
     private Workloads() {}
 

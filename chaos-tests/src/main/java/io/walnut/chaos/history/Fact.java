@@ -1,0 +1,52 @@
+package io.walnut.chaos.history;
+
+import java.util.Locale;
+
+/** A number in a request or its answer that concerns a condition, a cursor or a setting. */
+public enum Fact {
+    /** The offset at which an append expects the log to end. */
+    EXPECTED,
+    /** The writer epoch of an append or a fence. */
+    EPOCH,
+    /** The writer epoch of the log according to the answer; for a call to a cursor, the epoch of its latest lease. */
+    CURRENT,
+    /** The start of the log according to the answer. */
+    START,
+    /** The end of the log according to the answer. */
+    END,
+    /** The size of the log according to the answer. */
+    BYTES,
+    /** Identifies an atomic call. Each of its appends and moves is an operation with this number. */
+    GROUP,
+    /** Where a move expects the cursor. */
+    FROM,
+    /** Where a move puts the cursor. */
+    TO,
+    /** Where the cursor is according to the answer. */
+    POSITION,
+    /** The epoch of the lease that a call has taken or used. */
+    LEASE,
+    /** For how long a lease is taken or extended. */
+    DURATION_MS,
+    /** The key of the first record of a batch. The others have the following keys. */
+    KEY,
+    /** Present if the records of a batch delete their keys. */
+    DELETES,
+    /** How many offsets a read reported as compacted. */
+    COMPACTED,
+    /** Retention by count. */
+    MAX_RECORDS,
+    /** Retention by size. Each batch of such a log has one record, and all have the same size. */
+    MAX_BYTES,
+    /** Retention by age. */
+    MAX_AGE_MS,
+    /** Compaction by key, which keeps deletes for this long. */
+    KEEP_DELETES_MS,
+    /** Present in the details of a log after the run, when retention has had time to catch up. */
+    SETTLED;
+
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

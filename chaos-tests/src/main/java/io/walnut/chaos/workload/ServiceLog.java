@@ -1,0 +1,184 @@
+package io.walnut.chaos.workload;
+
+import static io.walnut.chaos.history.Fact.BYTES;
+import static io.walnut.chaos.history.Fact.CURRENT;
+import static io.walnut.chaos.history.Fact.END;
+import static io.walnut.chaos.history.Fact.EPOCH;
+import static io.walnut.chaos.history.Fact.EXPECTED;
+import static io.walnut.chaos.history.Fact.FROM;
+import static io.walnut.chaos.history.Fact.GROUP;
+import static io.walnut.chaos.history.Fact.LEASE;
+import static io.walnut.chaos.history.Fact.POSITION;
+import static io.walnut.chaos.history.Fact.START;
+import static io.walnut.chaos.history.Fact.TO;
+
+import io.walnut.chaos.history.Call;
+import io.walnut.chaos.history.Fact;
+import io.walnut.chaos.history.Operation;
+import io.walnut.chaos.history.Operation.Action;
+import io.walnut.chaos.history.Operation.Append;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.Appended;
+import io.walnut.client.CursorMove;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogDetails;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** One process that calls one log and records the facts of each call. Remembers what it last heard. Not thread-safe. */
+final class ServiceLog {
+    static final String CURSOR = "workers";
+
+    /** The facts of a call, to which its answer is added. */
+    static final class Facts {
+        private final Map<Fact, Long> map = new EnumMap<>(Fact.class);
+
+        Facts and(Fact fact, long value) {
+            map.put(fact, value);
+            return this;
+        }
+
+        private AppendCondition condition() {
+            return new AppendCondition(map.getOrDefault(EXPECTED, -1L), map.getOrDefault(EPOCH, 0L));
+        }
+    }
+
+    private final Walnut walnut;
+    private final Caller caller;
+    private final Batches batches;
+    private final Map<Fact, Long> heard = new EnumMap<>(Fact.class);
+
+    ServiceLog(Walnut walnut, Recorder recorder, String log, Random random) {
+        this.walnut = walnut;
+        this.caller = Caller.of(recorder, log);
+        this.batches = new Batches(caller.process(), random);
+    }
+
+    static Facts with(Fact fact, long value) {
+        return new Facts().and(fact, value);
+    }
+
+    String name() {
+        return caller.log();
+    }
+
+    Batches batches() {
+        return batches;
+    }
+
+    /** Returns the latest value of a fact in the calls of this process, or 0. */
+    long last(Fact fact) {
+        return heard.getOrDefault(fact, 0L);
+    }
+
+    /** Makes a call that may add its answer to the facts. Returns whether it succeeded. */
+    boolean command(Action action, Facts facts, Consumer<Facts> request) {
+        long invoked = caller.now();
+        Call call = ended(invoked, facts, attempt(() -> request.accept(facts)));
+        caller.add(Operation.command(call, action));
+        return call.ok();
+    }
+
+    boolean details(Facts facts) {
+        return command(Action.DETAILS, facts, _ -> {
+            LogDetails details = walnut.details(name());
+            facts.and(START, details.log().startOffset())
+                    .and(END, details.log().endOffset())
+                    .and(BYTES, details.bytes())
+                    .and(CURRENT, details.writerEpoch())
+                    .and(POSITION, details.cursors().getOrDefault(CURSOR, 0L));
+        });
+    }
+
+    boolean details() {
+        return details(new Facts());
+    }
+
+    /** Appends a batch under the conditions among the facts. Returns whether it succeeded. */
+    boolean append(Batches.Batch batch, Facts facts) {
+        List<Appended> answer = new ArrayList<>();
+        long invoked = caller.now();
+        RuntimeException error = attempt(() -> answer.add(walnut.append(name(), facts.condition(), batch.array())));
+        appended(ended(invoked, facts, error), batch, error == null ? answer.getFirst() : null);
+        return error == null;
+    }
+
+    boolean append(Facts facts) {
+        return append(batches.next(), facts);
+    }
+
+    /** Appends a batch to each log in one call, and makes the move, if there is one, in this log. */
+    void appendAll(Map<ServiceLog, Facts> parts, @Nullable CursorMove move) {
+        Map<ServiceLog, Batches.Batch> sent = new LinkedHashMap<>();
+        List<LogAppend> appends = new ArrayList<>();
+        parts.forEach((log, facts) -> {
+            Batches.Batch batch = log.batches.next();
+            sent.put(log, batch);
+            appends.add(new LogAppend(log.name(), facts.condition(), batch.records()));
+        });
+        List<Appended> answers = new ArrayList<>();
+        long group = caller.recorder().newGroup();
+        long invoked = caller.now();
+        RuntimeException error = attempt(
+                () -> answers.addAll(move == null ? walnut.appendAll(appends) : walnut.appendAll(appends, move)));
+        parts.forEach((log, facts) -> log.appended(
+                log.ended(invoked, facts.and(GROUP, group), error),
+                Objects.requireNonNull(sent.get(log)),
+                error == null ? answers.removeFirst() : null));
+        if (move != null) {
+            Facts facts = with(FROM, move.expectedOffset()).and(TO, move.offset());
+            if (!parts.isEmpty()) {
+                facts.and(GROUP, group);
+            }
+            if (move.leaseEpoch() > 0) {
+                facts.and(LEASE, move.leaseEpoch());
+            }
+            caller.add(Operation.command(ended(invoked, facts, error), Action.MOVE));
+            if (error == null) {
+                heard.put(POSITION, move.offset());
+            }
+        }
+    }
+
+    private void appended(Call call, Batches.Batch batch, @Nullable Appended answer) {
+        caller.add(new Append(
+                call, batch.firstId(), batch.count(), answer == null ? Operation.UNKNOWN : answer.firstOffset()));
+        if (answer != null) {
+            heard.put(END, answer.firstOffset() + batch.count());
+        }
+    }
+
+    private static @Nullable RuntimeException attempt(Runnable request) {
+        try {
+            request.run();
+            return null;
+        } catch (WalnutException | IllegalStateException e) {
+            return e;
+        }
+    }
+
+    /** Returns the call, with what a refusal says about the condition that this part of it had. */
+    private Call ended(long invoked, Facts facts, @Nullable RuntimeException error) {
+        switch (error) {
+            case WalnutException.OffsetMismatch e when facts.map.containsKey(EXPECTED) -> facts.and(END, e.endOffset());
+            case WalnutException.CursorMoved e
+            when facts.map.containsKey(FROM) -> facts.and(POSITION, e.cursorOffset());
+            case WalnutException.Fenced e
+            when facts.map.containsKey(EPOCH) ->
+                facts.and(CURRENT, e.currentEpoch()).and(END, e.endOffset());
+            case WalnutException.Fenced e when facts.map.containsKey(LEASE) -> facts.and(CURRENT, e.currentEpoch());
+            case null, default -> {}
+        }
+        heard.putAll(facts.map);
+        return (error == null ? caller.ok(invoked) : caller.failed(invoked, error)).with(facts.map);
+    }
+}
