@@ -18,6 +18,14 @@
       <groupId>io.walnut</groupId>
       <artifactId>walnut-raft-node</artifactId>
     </dependency>
+    <dependency>
+      <groupId>com.google.guava</groupId>
+      <artifactId>guava</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>org.hdrhistogram</groupId>
+      <artifactId>HdrHistogram</artifactId>
+    </dependency>
     <!-- The hash that S2's histories are made of. -->
     <dependency>
       <groupId>com.dynatrace.hash4j</groupId>

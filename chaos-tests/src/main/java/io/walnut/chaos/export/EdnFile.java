@@ -1,15 +1,31 @@
 package io.walnut.chaos.export;
 
+import com.fasterxml.jackson.databind.node.TextNode;
 import io.walnut.chaos.history.Operation;
 import java.io.BufferedWriter;
-import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 
 /** Writes a Jepsen history: one map per line for each event, {@code {:index :time :process :type :f :value}}. */
-final class EdnFile implements Closeable {
+final class EdnFile {
+    /** Writes a format that consists of one such file. */
+    interface Writer extends Form.Writer {
+        EdnFile file();
+
+        @Override
+        default List<Path> files() {
+            return List.of(file().path);
+        }
+
+        @Override
+        default void close() throws IOException {
+            file().out.close();
+        }
+    }
+
     private final Path path;
     private final BufferedWriter out;
     private final ClientNumbers numbers = new ClientNumbers();
@@ -18,10 +34,6 @@ final class EdnFile implements Closeable {
     EdnFile(Path path) throws IOException {
         this.path = path;
         this.out = Files.newBufferedWriter(path);
-    }
-
-    Path path() {
-        return path;
     }
 
     void comment(String text) throws IOException {
@@ -49,23 +61,6 @@ final class EdnFile implements Closeable {
     }
 
     static String string(String text) {
-        StringBuilder quoted = new StringBuilder("\"");
-        for (int i = 0; i < text.length(); i++) {
-            char c = text.charAt(i);
-            switch (c) {
-                case '"' -> quoted.append("\\\"");
-                case '\\' -> quoted.append("\\\\");
-                case '\n' -> quoted.append("\\n");
-                case '\r' -> quoted.append("\\r");
-                case '\t' -> quoted.append("\\t");
-                default -> quoted.append(c < ' ' ? String.format(Locale.ROOT, "\\u%04x", (int) c) : String.valueOf(c));
-            }
-        }
-        return quoted.append('"').toString();
-    }
-
-    @Override
-    public void close() throws IOException {
-        out.close();
+        return new TextNode(text).toString(); // EDN has the escapes of JSON
     }
 }

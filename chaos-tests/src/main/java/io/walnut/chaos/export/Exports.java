@@ -1,5 +1,9 @@
 package io.walnut.chaos.export;
 
+import static com.google.common.io.RecursiveDeleteOption.ALLOW_INSECURE;
+
+import com.google.common.io.Closer;
+import com.google.common.io.MoreFiles;
 import io.walnut.chaos.history.Events;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Action;
@@ -8,18 +12,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Lists all formats, and writes a history in some of them. */
 public final class Exports {
     private static final List<Form> ALL =
-            List.of(new HistoryEdn(), new ListAppendEdn(), new KafkaEdn(), new S2Jsonl(), new PorcupineJson());
+            List.of(HistoryEdn.FORM, ListAppendEdn.FORM, KafkaEdn.FORM, S2Jsonl.FORM, PorcupineJson.FORM);
 
     /**
      * The files of a history in one format.
@@ -93,49 +95,21 @@ public final class Exports {
             }
             return written;
         } finally {
-            delete(temporary);
+            MoreFiles.deleteRecursively(temporary, ALLOW_INSECURE);
         }
     }
 
     private static List<Written> writeInto(Path history, Path directory, List<Form> forms, @Nullable Long limit)
             throws IOException {
         List<Cut> cuts = new ArrayList<>();
-        try {
+        try (Closer writers = Closer.create()) {
             for (Form form : forms) {
-                cuts.add(new Cut(form, form.open(directory), limit == null ? form.limit() : limit));
+                cuts.add(new Cut(form, writers.register(form.open(directory)), limit == null ? form.limit() : limit));
             }
             long operations = Events.play(history, new All(cuts));
             return cuts.stream()
                     .map(cut -> new Written(cut.form, cut.writer.files(), cut.invoked, operations))
                     .toList();
-        } finally {
-            close(cuts);
-        }
-    }
-
-    private static void delete(Path directory) throws IOException {
-        try (Stream<Path> files = Files.walk(directory)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
-    }
-
-    private static void close(List<Cut> cuts) throws IOException {
-        IOException failure = null;
-        for (Cut cut : cuts) {
-            try {
-                cut.writer.close();
-            } catch (IOException e) {
-                if (failure == null) {
-                    failure = e;
-                } else {
-                    failure.addSuppressed(e);
-                }
-            }
-        }
-        if (failure != null) {
-            throw failure;
         }
     }
 
@@ -193,7 +167,7 @@ public final class Exports {
 
         /** The models of other checkers know no commands, and would take retention and compaction for a loss. */
         private boolean fits(Operation operation) {
-            return form instanceof HistoryEdn
+            return form.equals(HistoryEdn.FORM)
                     || !(operation.action() != null
                             || withSettings.contains(operation.call().log()));
         }

@@ -8,34 +8,19 @@ import io.walnut.chaos.history.Operation.Run;
 import io.walnut.chaos.history.Operation.Status;
 import io.walnut.chaos.history.Operation.Trim;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
 /** The format of Jepsen's tools, with everything that the history contains. */
-final class HistoryEdn implements Form {
-    @Override
-    public String name() {
-        return "edn";
-    }
+final class HistoryEdn {
+    static final Form FORM = new Format(
+            "edn",
+            "history.edn: all operations, for Jepsen's tools",
+            250_000,
+            directory -> new Writer(new EdnFile(directory.resolve("history.edn"))));
 
-    @Override
-    public String text() {
-        return "history.edn: all operations, for Jepsen's tools";
-    }
-
-    @Override
-    public long limit() {
-        return 250_000;
-    }
-
-    @Override
-    public Form.Writer open(Path directory) throws IOException {
-        return new Writer(new EdnFile(directory.resolve("history.edn")));
-    }
-
-    private record Writer(EdnFile file) implements Form.Writer {
+    private record Writer(EdnFile file) implements EdnFile.Writer {
         @Override
         public void invoked(Operation operation) throws IOException {
             file.invoked(operation, f(operation), "{" + request(operation) + "}");
@@ -45,16 +30,6 @@ final class HistoryEdn implements Form {
         public void returned(Operation operation) throws IOException {
             file.returned(
                     operation, f(operation), "{" + request(operation) + answer(operation) + facts(operation) + "}");
-        }
-
-        @Override
-        public List<Path> files() {
-            return List.of(file.path());
-        }
-
-        @Override
-        public void close() throws IOException {
-            file.close();
         }
     }
 

@@ -5,7 +5,6 @@ import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Append;
 import io.walnut.chaos.history.Operation.Read;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,28 +15,14 @@ import java.util.Map;
  * numbers, and comments say which log each stands for. Trims and queries of the end are left out, because the model does not have
  * them.
  */
-final class KafkaEdn implements Form {
-    @Override
-    public String name() {
-        return "kafka";
-    }
+final class KafkaEdn {
+    static final Form FORM = new Format(
+            "kafka",
+            "kafka.edn: appends as sends, reads as polls, for Jepsen's tests of Kafka",
+            250_000,
+            directory -> new Writer(new EdnFile(directory.resolve("kafka.edn"))));
 
-    @Override
-    public String text() {
-        return "kafka.edn: appends as sends, reads as polls, for Jepsen's tests of Kafka";
-    }
-
-    @Override
-    public long limit() {
-        return 250_000;
-    }
-
-    @Override
-    public Form.Writer open(Path directory) throws IOException {
-        return new Writer(new EdnFile(directory.resolve("kafka.edn")));
-    }
-
-    private static final class Writer implements Form.Writer {
+    private static final class Writer implements EdnFile.Writer {
         private final EdnFile file;
         private final Map<String, Integer> keys = new HashMap<>();
         /** Offset at which the next poll continues, by process and log. */
@@ -45,6 +30,11 @@ final class KafkaEdn implements Form {
 
         Writer(EdnFile file) {
             this.file = file;
+        }
+
+        @Override
+        public EdnFile file() {
+            return file;
         }
 
         @Override
@@ -133,16 +123,6 @@ final class KafkaEdn implements Form {
 
         private static List<Object> position(Read read) {
             return List.of(read.call().process(), read.call().log());
-        }
-
-        @Override
-        public List<Path> files() {
-            return List.of(file.path());
-        }
-
-        @Override
-        public void close() throws IOException {
-            file.close();
         }
     }
 }

@@ -5,35 +5,20 @@ import io.walnut.chaos.history.Operation.Append;
 import io.walnut.chaos.history.Operation.Read;
 import io.walnut.chaos.history.Operation.Run;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 
 /**
  * The format of Elle: a batch is a transaction of appends to one list, and a read of a whole log is a read of that list. Reads of
  * a part of a log are left out, because Elle only knows whole lists, and so are trims and queries of the end.
  */
-final class ListAppendEdn implements Form {
-    @Override
-    public String name() {
-        return "list-append";
-    }
+final class ListAppendEdn {
+    static final Form FORM = new Format(
+            "list-append",
+            "list-append.edn: appends and reads of whole logs, for Elle",
+            250_000,
+            directory -> new Writer(new EdnFile(directory.resolve("list-append.edn"))));
 
-    @Override
-    public String text() {
-        return "list-append.edn: appends and reads of whole logs, for Elle";
-    }
-
-    @Override
-    public long limit() {
-        return 250_000;
-    }
-
-    @Override
-    public Form.Writer open(Path directory) throws IOException {
-        return new Writer(new EdnFile(directory.resolve("list-append.edn")));
-    }
-
-    private record Writer(EdnFile file, WholeReads reads) implements Form.Writer {
+    private record Writer(EdnFile file, WholeReads reads) implements EdnFile.Writer {
         Writer(EdnFile file) {
             this(file, new WholeReads());
         }
@@ -78,16 +63,6 @@ final class ListAppendEdn implements Form {
                 ids.append(ids.isEmpty() ? "" : " ").append(HistoryEdn.ids(run.firstId(), run.count()));
             }
             return ids;
-        }
-
-        @Override
-        public List<Path> files() {
-            return List.of(file.path());
-        }
-
-        @Override
-        public void close() throws IOException {
-            file.close();
         }
     }
 }

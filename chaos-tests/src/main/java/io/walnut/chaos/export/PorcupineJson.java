@@ -26,27 +26,13 @@ import java.util.Set;
  * own: an array of all calls that changed or observed the log. Calls that failed are left out, and so are answers that need not
  * be current, such as what one node has committed. Appends with an unknown outcome are written as {@link Unknowns} resolves them.
  */
-final class PorcupineJson implements Form {
-    @Override
-    public String name() {
-        return "porcupine";
-    }
-
-    @Override
-    public String text() {
-        return "porcupine.json: calls with their times, for the model in chaos-tests/src/main/porcupine";
-    }
-
-    /** Low, because Porcupine searches, and needs memory that grows with the square of the history. */
-    @Override
-    public long limit() {
-        return 20_000;
-    }
-
-    @Override
-    public Form.Writer open(Path directory) throws IOException {
-        return new Writer(directory.resolve("porcupine.json"));
-    }
+final class PorcupineJson {
+    /** The limit is low because Porcupine searches, and needs memory that grows with the square of the history. */
+    static final Form FORM = new Format(
+            "porcupine",
+            "porcupine.json: calls with their times, for the model in chaos-tests/src/main/porcupine",
+            20_000,
+            directory -> new Writer(directory.resolve("porcupine.json")));
 
     private static final class Writer implements Form.Writer {
         private static final long NEVER = Long.MAX_VALUE;

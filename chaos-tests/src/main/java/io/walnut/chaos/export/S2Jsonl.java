@@ -37,30 +37,16 @@ import org.jspecify.annotations.Nullable;
  * trims nor answers of single nodes, so those are left out. Appends with an unknown outcome are written as {@link Unknowns}
  * resolves them.
  */
-final class S2Jsonl implements Form {
+final class S2Jsonl {
+    /** The limit is low because Porcupine searches, and needs memory that grows with the square of the history. */
+    static final Form FORM = new Format(
+            "s2",
+            "s2/LOG.jsonl: one file for each log, for S2's model under Porcupine (s2-porcupine)",
+            20_000,
+            directory -> new Writer(directory.resolve("s2")));
+
     /** Largest number of logs that are exported. Their files are all open until the end. */
     static final int LOGS = 64;
-
-    @Override
-    public String name() {
-        return "s2";
-    }
-
-    @Override
-    public String text() {
-        return "s2/LOG.jsonl: one file for each log, for S2's model under Porcupine (s2-porcupine)";
-    }
-
-    /** Low, because Porcupine searches, and needs memory that grows with the square of the history. */
-    @Override
-    public long limit() {
-        return 20_000;
-    }
-
-    @Override
-    public Form.Writer open(Path directory) throws IOException {
-        return new Writer(directory.resolve("s2"));
-    }
 
     /** Returns the hash of a record. */
     static long recordHash(long id) {

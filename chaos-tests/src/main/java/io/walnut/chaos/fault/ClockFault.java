@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-final class ClockFault implements Fault {
+final class ClockFault extends NamedFault {
     private static final int SMALLEST_STROBE_MS = 200;
     private static final int LARGEST_STROBE_MS = 8_000;
     private static final long STROBE_EVERY_MS = 50;
@@ -36,12 +36,11 @@ final class ClockFault implements Fault {
         SKEW
     }
 
-    private final String name;
     private final Kind kind;
     private @Nullable Thread strobe;
 
     private ClockFault(String name, Kind kind) {
-        this.name = name;
+        super(name, kind == Kind.SKEW ? FaultClass.CLOCK_SKEW : FaultClass.CLOCK_JUMP, Clocks.class);
         this.kind = kind;
     }
 
@@ -51,21 +50,6 @@ final class ClockFault implements Fault {
                 new ClockFault("clock-jump-back", Kind.BACK),
                 new ClockFault("clock-strobe", Kind.STROBE),
                 new ClockFault("clock-skew", Kind.SKEW));
-    }
-
-    @Override
-    public String name() {
-        return name;
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return kind == Kind.SKEW ? FaultClass.CLOCK_SKEW : FaultClass.CLOCK_JUMP;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Clocks.class).isPresent();
     }
 
     /** Hits the nodes that have read their clock since the change: the others have not noticed anything. */

@@ -31,7 +31,9 @@ public interface Fault {
     List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException;
 
     /** Heals whatever the fault has hit, and starts the nodes that it stopped. May be called repeatedly. */
-    void heal(Cluster cluster) throws IOException, InterruptedException;
+    default void heal(Cluster cluster) throws IOException, InterruptedException {
+        cluster.startAll();
+    }
 
     /**
      * Returns whether the fault is already over when {@link #begin} returns, except that nodes may be down until it is healed.

@@ -21,10 +21,10 @@ public final class Faults {
      */
     public static List<Fault> all() {
         return Stream.of(
-                        KillFault.all(),
+                        StopFault.kills(),
                         LeaderStormFault.all(),
                         PauseFault.all(),
-                        TerminateFault.all(),
+                        StopFault.terminations(),
                         RollingRestartFault.all(),
                         SnapshotInstallFault.all(),
                         PartitionFault.all(),
@@ -33,7 +33,7 @@ public final class Faults {
                         DiskFullFault.all(),
                         DiskUsedUpFault.all(),
                         FrozenDiskFault.all(),
-                        PowerCutFault.all(),
+                        StopFault.powerCuts(),
                         PowerCutAtElectionFault.all(),
                         TornWriteFault.all(),
                         LyingDiskFault.all(),

@@ -71,9 +71,4 @@ record LeaderStormFault(boolean killed) implements Fault {
         }
         return ended.size() < FEWEST ? List.of() : ended;
     }
-
-    @Override
-    public void heal(Cluster cluster) throws IOException {
-        cluster.startAll();
-    }
 }

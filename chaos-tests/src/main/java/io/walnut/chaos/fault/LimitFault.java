@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-final class LimitFault implements Fault {
+final class LimitFault extends NamedFault {
     private static final int MORE_DESCRIPTORS = 3;
     private static final int CONNECTIONS = 16;
     private static final int CHECKS = 40;
@@ -38,26 +38,15 @@ final class LimitFault implements Fault {
     private static final Pattern REFUSED = Pattern.compile(
             "OutOfMemoryError|Cannot allocate memory|insufficient memory|memory allocation|native thread");
 
-    private final FaultClass faultClass;
     private final List<Socket> held = new ArrayList<>();
     private @Nullable Node hit;
 
     private LimitFault(FaultClass faultClass) {
-        this.faultClass = faultClass;
+        super(faultClass == FaultClass.MEMORY ? "no-memory" : "no-descriptors", faultClass);
     }
 
     static List<Fault> all() {
         return List.of(new LimitFault(FaultClass.DESCRIPTORS), new LimitFault(FaultClass.MEMORY));
-    }
-
-    @Override
-    public String name() {
-        return faultClass == FaultClass.MEMORY ? "no-memory" : "no-descriptors";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return faultClass;
     }
 
     @Override
@@ -84,7 +73,7 @@ final class LimitFault implements Fault {
     }
 
     private boolean reached(Cluster cluster, Node node, long pid) throws IOException, InterruptedException {
-        if (faultClass == FaultClass.MEMORY) {
+        if (faultClass() == FaultClass.MEMORY) {
             Optional<Path> output = output(cluster, node);
             long before = refusals(output);
             limit(pid, "--as=", addressSpace(pid));

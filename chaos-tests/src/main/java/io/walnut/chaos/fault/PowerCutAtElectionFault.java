@@ -11,27 +11,15 @@ import java.util.Optional;
 import java.util.Random;
 
 /** Kills the leader, and cuts the power of all nodes just after the next election: they must remember how they voted. */
-record PowerCutAtElectionFault() implements Fault {
+final class PowerCutAtElectionFault extends NamedFault {
     private static final Duration ELECTION = Duration.ofSeconds(15);
+
+    PowerCutAtElectionFault() {
+        super("power-cut-at-election", FaultClass.POWER_CUT_ALL, Disks.class, Processes.class);
+    }
 
     static List<Fault> all() {
         return List.of(new PowerCutAtElectionFault());
-    }
-
-    @Override
-    public String name() {
-        return "power-cut-at-election";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.POWER_CUT_ALL;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Disks.class).isPresent()
-                && cluster.ability(Processes.class).isPresent();
     }
 
     /** Hits nothing if there is no leader, or no new one is elected in time. */
@@ -49,10 +37,5 @@ record PowerCutAtElectionFault() implements Fault {
         cluster.ability(Disks.class).orElseThrow().cutPower(cluster.nodes());
         return List.of("all, after the election of " + after.get().leader().id() + " for term "
                 + after.get().term());
-    }
-
-    @Override
-    public void heal(Cluster cluster) throws IOException {
-        cluster.startAll();
     }
 }

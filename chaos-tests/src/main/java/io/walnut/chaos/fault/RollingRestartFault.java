@@ -10,27 +10,16 @@ import java.util.List;
 import java.util.Random;
 
 /** Restarts all nodes one after another, like an upgrade to a new version. */
-record RollingRestartFault() implements Fault {
+final class RollingRestartFault extends NamedFault {
     /** How long to wait until a restarted node knows the leader; after that the next node is restarted in any case. */
     private static final Duration PATIENCE = Duration.ofSeconds(20);
 
+    RollingRestartFault() {
+        super("rolling-restart", FaultClass.ROLLING_RESTART, Restarts.class);
+    }
+
     static List<Fault> all() {
         return List.of(new RollingRestartFault());
-    }
-
-    @Override
-    public String name() {
-        return "rolling-restart";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.ROLLING_RESTART;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Restarts.class).isPresent();
     }
 
     @Override
@@ -47,10 +36,5 @@ record RollingRestartFault() implements Fault {
             Leader.awaitKnownTo(cluster, node, PATIENCE);
         }
         return cluster.nodes().stream().map(Node::id).toList();
-    }
-
-    @Override
-    public void heal(Cluster cluster) throws IOException {
-        cluster.startAll();
     }
 }

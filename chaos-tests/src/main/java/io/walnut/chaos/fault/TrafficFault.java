@@ -17,33 +17,22 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-final class TrafficFault implements Fault {
+final class TrafficFault extends NamedFault {
     private static final int FLOOD = 2_000;
     private static final int CONNECT_MS = 1_000;
     private static final int LARGEST_GARBAGE = 64 * 1024;
     private static final long GARBAGE_EVERY_MS = 5;
     private static final byte[] PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
 
-    private final FaultClass faultClass;
     private final List<Socket> held = new ArrayList<>();
     private @Nullable Thread sender;
 
     private TrafficFault(FaultClass faultClass) {
-        this.faultClass = faultClass;
+        super(faultClass == FaultClass.CONNECTIONS ? "flood" : "garbage", faultClass);
     }
 
     static List<Fault> all() {
         return List.of(new TrafficFault(FaultClass.CONNECTIONS), new TrafficFault(FaultClass.MALFORMED));
-    }
-
-    @Override
-    public String name() {
-        return faultClass == FaultClass.CONNECTIONS ? "flood" : "garbage";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return faultClass;
     }
 
     @Override
@@ -55,7 +44,7 @@ final class TrafficFault implements Fault {
     public List<String> begin(Cluster cluster, Random random) {
         Node node = Victims.ONE.of(cluster, random).getFirst();
         InetSocketAddress address = address(node);
-        if (faultClass == FaultClass.MALFORMED) {
+        if (faultClass() == FaultClass.MALFORMED) {
             long seed = random.nextLong();
             sender = Thread.ofPlatform().daemon().name("garbage").start(() -> send(address, new Random(seed)));
             return List.of(node.id());

@@ -1,15 +1,15 @@
 package io.walnut.chaos.run;
 
+import static com.google.common.io.RecursiveDeleteOption.ALLOW_INSECURE;
+
+import com.google.common.io.MoreFiles;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Outputs;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -105,25 +105,9 @@ public record RunDirectory(Path path) {
 
     /** Deletes the directory of the cluster, which must be closed. Does nothing if there is none. */
     public void dropCluster() throws IOException {
-        if (Files.notExists(cluster())) {
-            return;
+        if (Files.exists(cluster())) {
+            MoreFiles.deleteRecursively(cluster(), ALLOW_INSECURE);
         }
-        Files.walkFileTree(cluster(), new SimpleFileVisitor<>() {
-            @Override
-            public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) throws IOException {
-                Files.delete(file);
-                return FileVisitResult.CONTINUE;
-            }
-
-            @Override
-            public FileVisitResult postVisitDirectory(Path directory, IOException failure) throws IOException {
-                if (failure != null) {
-                    throw failure;
-                }
-                Files.delete(directory);
-                return FileVisitResult.CONTINUE;
-            }
-        });
     }
 
     /**

@@ -1,5 +1,8 @@
 package io.walnut.chaos.sim;
 
+import static com.google.common.io.RecursiveDeleteOption.ALLOW_INSECURE;
+
+import com.google.common.io.MoreFiles;
 import io.walnut.chaos.cluster.Cluster.Node;
 import io.walnut.chaos.cluster.Leader;
 import io.walnut.chaos.cluster.network.Network;
@@ -12,12 +15,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * A cluster for a test: whole nodes in this process, and methods that connect clients and inject faults. The nodes are called
@@ -93,10 +94,8 @@ public final class SimCluster implements AutoCloseable {
     }
 
     private static void remove(Path directory) {
-        try (Stream<Path> files = Files.walk(directory)) {
-            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(file);
-            }
+        try {
+            MoreFiles.deleteRecursively(directory, ALLOW_INSECURE);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -5,15 +5,12 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +25,6 @@ public final class LinkProxy implements Closeable {
     /** How many delayed chunks each direction of a connection holds. The sender blocks when there are more. */
     private static final int CHUNKS = 256;
 
-    private static final int CONNECT_MS = 2_000;
     private static final long POLL_MS = 200;
 
     /** Bytes, and the time at which they are forwarded. */
@@ -42,10 +38,8 @@ public final class LinkProxy implements Closeable {
         }
     }
 
-    private final InetSocketAddress target;
-    private final ServerSocket server;
+    private final Relay relay;
     private final Random random;
-    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private volatile @Nullable Trouble toTarget;
     private volatile @Nullable Trouble fromTarget;
 
@@ -56,10 +50,12 @@ public final class LinkProxy implements Closeable {
      * @param target where connections are forwarded to
      */
     LinkProxy(String host, InetSocketAddress target, long seed) throws IOException {
-        this.target = target;
+
         this.random = new Random(seed);
-        this.server = new ServerSocket(0, 50, InetAddress.getByName(host));
-        Thread.ofPlatform().daemon().name("link-proxy").start(this::accept);
+        this.relay = new Relay(InetAddress.getByName(host), target, (near, far) -> {
+            pass(near, far, true);
+            pass(far, near, false);
+        });
     }
 
     public static boolean can(Class<? extends Trouble> trouble) {
@@ -72,44 +68,13 @@ public final class LinkProxy implements Closeable {
     }
 
     int port() {
-        return server.getLocalPort();
+        return relay.port();
     }
 
     /** Replaces the trouble of each direction; null for none. */
     void set(@Nullable Trouble toTarget, @Nullable Trouble fromTarget) {
         this.toTarget = toTarget;
         this.fromTarget = fromTarget;
-    }
-
-    private void accept() {
-        while (!server.isClosed()) {
-            try {
-                Socket near = server.accept();
-                open.add(near);
-                Thread.ofVirtual().start(() -> connect(near));
-            } catch (IOException e) {
-                // The proxy was closed, or the client has gone before it was accepted.
-            }
-        }
-    }
-
-    private void connect(Socket near) {
-        Socket far = new Socket();
-        open.add(far);
-        try {
-            near.setTcpNoDelay(true);
-            far.setTcpNoDelay(true);
-            far.connect(target, CONNECT_MS);
-        } catch (IOException e) {
-            end(near, far);
-            return;
-        }
-        if (server.isClosed()) {
-            end(near, far);
-            return;
-        }
-        pass(near, far, true);
-        pass(far, near, false);
     }
 
     private void pass(Socket from, Socket to, boolean towardsTarget) {
@@ -139,7 +104,7 @@ public final class LinkProxy implements Closeable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        end(from, to);
+        relay.end(from, to);
     }
 
     /** Applies the trouble to the bytes, and returns by how many nanoseconds to delay them. */
@@ -167,27 +132,15 @@ public final class LinkProxy implements Closeable {
                 to.getOutputStream().write(chunk.bytes);
             }
         } catch (IOException e) {
-            end(from, to);
+            relay.end(from, to);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-        }
-    }
-
-    private void end(Socket... sockets) {
-        for (Socket socket : sockets) {
-            open.remove(socket);
-            try {
-                socket.close();
-            } catch (IOException e) {
-                // It is closed all the same.
-            }
         }
     }
 
     /** Stops listening and closes all connections. */
     @Override
     public void close() throws IOException {
-        server.close();
-        end(open.toArray(new Socket[0]));
+        relay.close();
     }
 }

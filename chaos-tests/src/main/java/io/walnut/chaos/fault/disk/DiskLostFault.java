@@ -6,6 +6,7 @@ import io.walnut.chaos.cluster.DataFiles;
 import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Victims;
 import java.io.IOException;
 import java.util.List;
@@ -19,27 +20,15 @@ import java.util.Random;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-public final class DiskLostFault implements Fault {
+public final class DiskLostFault extends NamedFault {
     private Optional<Node> hit = Optional.empty();
+
+    public DiskLostFault() {
+        super("lose-disk", FaultClass.DISK_LOST, Processes.class, DataFiles.class);
+    }
 
     public static List<Fault> all() {
         return List.of(new DiskLostFault());
-    }
-
-    @Override
-    public String name() {
-        return "lose-disk";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.DISK_LOST;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Processes.class).isPresent()
-                && cluster.ability(DataFiles.class).isPresent();
     }
 
     @Override

@@ -6,6 +6,7 @@ import io.walnut.chaos.cluster.Disks;
 import io.walnut.chaos.cluster.Leader;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Victims;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
@@ -21,7 +22,7 @@ import java.util.Random;
  * records. It still receives the leader's messages and reports that it is up. The fault appends large records itself until the
  * follower falls behind.
  */
-public record DiskUsedUpFault() implements Fault {
+public final class DiskUsedUpFault extends NamedFault {
     private static final String LOG = "chaos-disk-used-up";
     private static final int RECORD_BYTES = 512 << 10;
 
@@ -31,23 +32,12 @@ public record DiskUsedUpFault() implements Fault {
     private static final Duration USED_UP = Duration.ofSeconds(60);
     private static final Duration DEADLINE = Duration.ofSeconds(5);
 
+    public DiskUsedUpFault() {
+        super("disk-used-up", FaultClass.DISK_FULL, Disks.class);
+    }
+
     public static List<Fault> all() {
         return List.of(new DiskUsedUpFault());
-    }
-
-    @Override
-    public String name() {
-        return "disk-used-up";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.DISK_FULL;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Disks.class).isPresent();
     }
 
     /** Hits nothing if the follower still stores records after a minute. */

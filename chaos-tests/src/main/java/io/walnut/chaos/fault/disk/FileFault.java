@@ -6,6 +6,7 @@ import io.walnut.chaos.cluster.DataFiles;
 import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Victims;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -20,16 +21,13 @@ import java.util.Random;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-public final class FileFault implements Fault {
-    private final String name;
-    private final FaultClass faultClass;
+public final class FileFault extends NamedFault {
     private final NodeFiles files;
     private final FileDamage damage;
     private Optional<Node> hit = Optional.empty();
 
     private FileFault(String name, FaultClass faultClass, NodeFiles files, FileDamage damage) {
-        this.name = name;
-        this.faultClass = faultClass;
+        super(name, faultClass, Processes.class, DataFiles.class);
         this.files = files;
         this.damage = damage;
     }
@@ -46,22 +44,6 @@ public final class FileFault implements Fault {
                 new FileFault("lose-vote", FaultClass.FILE_LOST, NodeFiles.VOTES, FileDamage.LOSE),
                 new FileFault("lose-manifest", FaultClass.FILE_LOST, NodeFiles.MANIFEST, FileDamage.LOSE),
                 new FileFault("swap-segments", FaultClass.FILE_SWAPPED, NodeFiles.SEALED_SEGMENTS, FileDamage.SWAP));
-    }
-
-    @Override
-    public String name() {
-        return name;
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return faultClass;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Processes.class).isPresent()
-                && cluster.ability(DataFiles.class).isPresent();
     }
 
     @Override

@@ -5,6 +5,7 @@ import io.walnut.chaos.cluster.Cluster.Node;
 import io.walnut.chaos.cluster.Disks;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Promise;
 import io.walnut.chaos.fault.Victims;
 import java.io.IOException;
@@ -13,29 +14,18 @@ import java.util.Optional;
 import java.util.Random;
 
 /** Makes the leader's disk hang: its writes and syncs do not return until the fault is healed. All processes stay healthy. */
-public record FrozenDiskFault() implements Fault {
+public final class FrozenDiskFault extends NamedFault {
+    public FrozenDiskFault() {
+        super("frozen-disk-leader", FaultClass.HUNG_DISK, Disks.class);
+    }
+
     public static List<Fault> all() {
         return List.of(new FrozenDiskFault());
     }
 
     @Override
-    public String name() {
-        return "frozen-disk-leader";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.HUNG_DISK;
-    }
-
-    @Override
     public Optional<Promise> promise() {
         return Optional.of(Promise.THROUGHOUT);
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Disks.class).isPresent();
     }
 
     /** Comes alone, because a process that waits for its disk cannot be killed. */

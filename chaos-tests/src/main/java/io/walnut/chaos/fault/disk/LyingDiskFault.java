@@ -5,6 +5,7 @@ import io.walnut.chaos.cluster.Cluster.Node;
 import io.walnut.chaos.cluster.Disks;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Victims;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -22,30 +23,19 @@ import java.util.Random;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-public final class LyingDiskFault implements Fault {
+public final class LyingDiskFault extends NamedFault {
     private static final Duration ASK_DEADLINE = Duration.ofSeconds(1);
     private static final int CHECKS = 50;
     private static final long CHECK_EVERY_MS = 100;
 
     private Optional<Node> hit = Optional.empty();
 
+    public LyingDiskFault() {
+        super("lying-disk", FaultClass.LYING_DISK, Disks.class);
+    }
+
     public static List<Fault> all() {
         return List.of(new LyingDiskFault());
-    }
-
-    @Override
-    public String name() {
-        return "lying-disk";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.LYING_DISK;
-    }
-
-    @Override
-    public boolean possible(Cluster cluster) {
-        return cluster.ability(Disks.class).isPresent();
     }
 
     @Override

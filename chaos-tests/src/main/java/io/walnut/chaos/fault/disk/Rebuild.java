@@ -1,5 +1,8 @@
 package io.walnut.chaos.fault.disk;
 
+import static com.google.common.io.RecursiveDeleteOption.ALLOW_INSECURE;
+
+import com.google.common.io.MoreFiles;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Cluster.Node;
 import io.walnut.chaos.cluster.DataFiles;
@@ -9,12 +12,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Comparator;
-import java.util.List;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,7 +61,9 @@ final class Rebuild {
             Rebuild rebuild = new Rebuild(cluster, node);
             long committed = rebuild.awaitOthers(walnut);
             if (empty) {
-                empty(cluster.ability(DataFiles.class).orElseThrow().directory(node));
+                // The directory itself stays, because a disk may be mounted there.
+                MoreFiles.deleteDirectoryContents(
+                        cluster.ability(DataFiles.class).orElseThrow().directory(node), ALLOW_INSECURE);
             }
             cluster.start(node);
             while (!rebuild.applied(walnut, committed)) {
@@ -140,18 +140,5 @@ final class Rebuild {
                     + TIMEOUT.toSeconds() + " s: " + why);
         }
         Thread.sleep(ASK_EVERY_MS);
-    }
-
-    /** Deletes everything in the directory, but not the directory itself, where a disk may be mounted. */
-    private static void empty(Path directory) throws IOException {
-        List<Path> all;
-        try (Stream<Path> walk = Files.walk(directory)) {
-            all = walk.filter(path -> !path.equals(directory))
-                    .sorted(Comparator.reverseOrder())
-                    .toList();
-        }
-        for (Path path : all) {
-            Files.delete(path);
-        }
     }
 }

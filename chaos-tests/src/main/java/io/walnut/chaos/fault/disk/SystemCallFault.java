@@ -7,6 +7,7 @@ import io.walnut.chaos.cluster.DataFiles;
 import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Promise;
 import io.walnut.chaos.fault.Victims;
 import java.io.IOException;
@@ -28,7 +29,7 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
-public final class SystemCallFault implements Fault {
+public final class SystemCallFault extends NamedFault {
     private static final String SYNCS = "fdatasync,fsync";
     private static final String WRITES = "pwrite64,pwritev";
     private static final String READS = "pread64,preadv";
@@ -40,8 +41,6 @@ public final class SystemCallFault implements Fault {
     private static final int CHECK_EVERY_MS = 100;
     private static final int DETACH_SECONDS = 10;
 
-    private final String name;
-    private final FaultClass faultClass;
     private final Victims victims;
     private final String calls;
     private final String injection;
@@ -49,8 +48,7 @@ public final class SystemCallFault implements Fault {
     private final Map<Node, Process> tracers = new LinkedHashMap<>();
 
     private SystemCallFault(String name, FaultClass faultClass, Victims victims, String calls, String injection) {
-        this.name = name;
-        this.faultClass = faultClass;
+        super(name, faultClass);
         this.victims = victims;
         this.calls = calls;
         this.injection = injection;
@@ -72,18 +70,8 @@ public final class SystemCallFault implements Fault {
     }
 
     @Override
-    public String name() {
-        return name;
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return faultClass;
-    }
-
-    @Override
     public Optional<Promise> promise() {
-        return faultClass == FaultClass.HUNG_DISK ? Optional.of(Promise.THROUGHOUT) : Optional.empty();
+        return faultClass() == FaultClass.HUNG_DISK ? Optional.of(Promise.THROUGHOUT) : Optional.empty();
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.walnut.chaos.cluster.network.Network.Trouble;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.LinkFault;
+import io.walnut.chaos.fault.NamedFault;
 import io.walnut.chaos.fault.Victims;
 import java.io.IOException;
 import java.util.HashMap;
@@ -25,22 +26,16 @@ import java.util.Random;
  * still receives their messages: no other node knows what it writes from then on. Then the node is killed, or its power is cut, a
  * part of those writes is removed from its log, and it must recover by itself with what it has.
  */
-public record TornWriteFault() implements Fault {
+public final class TornWriteFault extends NamedFault {
     private static final int CHECKS = 30;
     private static final long CHECK_EVERY_MS = 100;
 
+    public TornWriteFault() {
+        super("torn-write", FaultClass.TORN_WRITE);
+    }
+
     public static List<Fault> all() {
         return List.of(new TornWriteFault());
-    }
-
-    @Override
-    public String name() {
-        return "torn-write";
-    }
-
-    @Override
-    public FaultClass faultClass() {
-        return FaultClass.TORN_WRITE;
     }
 
     @Override
