@@ -5,9 +5,7 @@ import io.walnut.chaos.history.Call;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Mode;
 import io.walnut.client.LogInfo;
-import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
-import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.time.Duration;
@@ -48,14 +46,9 @@ public final class FinalReads {
         do {
             long invoked = recorder.now();
             Runs runs = new Runs();
-            try (LogReader reader =
-                    walnut.read(log, ReadOptions.from(from).max(PIECE).at(node.endpoint()))) {
-                for (StoredRecord record = reader.next(); record != null; record = reader.next()) {
-                    runs.add(record);
-                }
-            }
+            runs.read(walnut, log, ReadOptions.from(from).max(PIECE).at(node.endpoint()));
             Operation.Read read = new Operation.Read(
-                    Call.ok(0, log, invoked, recorder.now()),
+                    Call.ok(0, log, invoked, recorder.now()).with(runs.facts()),
                     Mode.FINAL,
                     node.id(),
                     from,

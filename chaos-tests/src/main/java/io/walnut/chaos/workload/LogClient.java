@@ -9,9 +9,7 @@ import io.walnut.chaos.history.Operation.Mode;
 import io.walnut.chaos.history.Operation.Read;
 import io.walnut.chaos.history.Operation.Trim;
 import io.walnut.client.LogInfo;
-import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
-import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.util.List;
@@ -106,24 +104,29 @@ final class LogClient {
 
     private long read(Walnut by, ReadOptions options, Mode mode, String node) {
         Runs runs = new Runs();
-        long from = options.from();
+
         long invoked = caller.now();
-        try (LogReader reader = by.read(log, options)) {
-            for (StoredRecord record = reader.next(); record != null; record = reader.next()) {
-                runs.add(record);
-                from = record.offset() + 1;
-            }
+        try {
+            runs.read(by, log, options);
             // A read that returns fewer records than requested has reached the end of the log.
-            long end = from - options.from() < options.maxRecords() ? from : UNKNOWN;
-            caller.add(new Read(caller.ok(invoked), mode, node, options.from(), runs.list(), UNKNOWN, end));
+            long end = runs.records() < options.maxRecords() ? runs.to() : UNKNOWN;
+            caller.add(new Read(
+                    caller.ok(invoked).with(runs.facts()), mode, node, options.from(), runs.list(), UNKNOWN, end));
         } catch (WalnutException | IllegalStateException e) {
             if (!runs.isEmpty()) {
                 // The read continued at another node, which refused it: two answers, from two moments.
-                caller.add(new Read(caller.ok(invoked), mode, node, options.from(), runs.list(), UNKNOWN, UNKNOWN));
+                caller.add(new Read(
+                        caller.ok(invoked).with(runs.facts()),
+                        mode,
+                        node,
+                        options.from(),
+                        runs.list(),
+                        UNKNOWN,
+                        UNKNOWN));
             }
-            caller.add(refused(caller.failed(invoked, e), e, mode, node, from));
+            caller.add(refused(caller.failed(invoked, e), e, mode, node, runs.to()));
         }
-        return from;
+        return runs.to();
     }
 
     /** Returns a read that was refused, with the bounds of the log that the error names. */

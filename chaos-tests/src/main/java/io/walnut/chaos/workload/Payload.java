@@ -1,6 +1,10 @@
 package io.walnut.chaos.workload;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.walnut.chaos.history.Ids;
+import io.walnut.client.Header;
+import io.walnut.client.Record;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.SplittableRandom;
@@ -30,5 +34,23 @@ public final class Payload {
         }
         long id = ByteBuffer.wrap(payload).getLong(0);
         return id >= 0 && Arrays.equals(payload, of(id, payload.length)) ? id : Ids.ALTERED;
+    }
+
+    /** Gives a record a key, or turns it into a delete. A delete has no value, so a header repeats the value and names the key. */
+    static Record keyed(Record plain, long key, boolean delete) {
+        byte[] bytes = Long.toString(key).getBytes(UTF_8);
+        return (delete ? Record.delete(bytes) : Record.of(bytes, plain.value()))
+                .withHeaders(Header.of(key + "/" + delete, plain.value()));
+    }
+
+    /** Returns the id of a plain or {@link #keyed} record, or {@link Ids#ALTERED}. */
+    static long idOf(Record record) {
+        if (record.key().isEmpty() || record.headers().isEmpty()) {
+            return id(record.value());
+        }
+        Header header = record.headers().getFirst();
+        boolean intact = header.name().equals(new String(record.key().get(), UTF_8) + "/" + record.isDelete())
+                && (record.isDelete() || Arrays.equals(record.value(), header.value()));
+        return intact ? id(header.value()) : Ids.ALTERED;
     }
 }

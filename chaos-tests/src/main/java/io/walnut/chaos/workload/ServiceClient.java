@@ -1,10 +1,12 @@
 package io.walnut.chaos.workload;
 
 import static io.walnut.chaos.history.Fact.CURRENT;
+import static io.walnut.chaos.history.Fact.DELETES;
 import static io.walnut.chaos.history.Fact.DURATION_MS;
 import static io.walnut.chaos.history.Fact.END;
 import static io.walnut.chaos.history.Fact.EPOCH;
 import static io.walnut.chaos.history.Fact.EXPECTED;
+import static io.walnut.chaos.history.Fact.KEY;
 import static io.walnut.chaos.history.Fact.LEASE;
 import static io.walnut.chaos.history.Fact.POSITION;
 import static io.walnut.chaos.history.Fact.START;
@@ -15,6 +17,7 @@ import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.workload.ServiceLog.Facts;
 import io.walnut.client.CursorLease;
 import io.walnut.client.CursorMove;
+import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,6 +27,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +38,7 @@ final class ServiceClient {
     private static final Duration LEASE_TIME = Duration.ofMillis(500);
     private static final int RECORD_BYTES = 200;
     private static final int READ = 10;
+    private static final int KEYS = 100;
 
     private final Workload.Context context;
     private final Walnut walnut;
@@ -152,6 +157,25 @@ final class ServiceClient {
             reader(log).read(Math.max(0, log.last(START) - random.nextInt(2)), READ);
         }
         log.append(log.batches().next(1, RECORD_BYTES), with(EPOCH, 0)); // the rules see only appends with facts
+    }
+
+    /** Low keys are replaced soon, and high ones stay for long. */
+    void compaction(List<ServiceLog> own) {
+        ServiceLog log = own.getFirst();
+        if (oneIn(20)) {
+            log.compact();
+        } else if (oneIn(4)) {
+            reader(log).read(0, Integer.MAX_VALUE);
+        }
+        log.details();
+        int key = random.nextInt(1 + random.nextInt(KEYS));
+        boolean delete = oneIn(5);
+        Batches.Batch plain = log.batches().next();
+        List<Record> records = IntStream.range(0, plain.count())
+                .mapToObj(i -> Payload.keyed(plain.records().get(i), key + i, delete))
+                .toList();
+        Facts facts = with(EXPECTED, log.last(END)).and(KEY, key);
+        log.append(new Batches.Batch(plain.firstId(), records), delete ? facts.and(DELETES, 1) : facts);
     }
 
     /** The last log is the input. */

@@ -103,6 +103,13 @@ final class ServiceLog {
         return details(new Facts());
     }
 
+    void compact() {
+        command(
+                Action.COMPACT,
+                new Facts(),
+                facts -> facts.and(END, walnut.compact(name()).log().endOffset()));
+    }
+
     /** Appends a batch under the conditions among the facts. Returns whether it succeeded. */
     boolean append(Batches.Batch batch, Facts facts) {
         List<Appended> answer = new ArrayList<>();

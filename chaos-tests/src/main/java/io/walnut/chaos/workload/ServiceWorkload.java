@@ -1,5 +1,6 @@
 package io.walnut.chaos.workload;
 
+import static io.walnut.chaos.history.Fact.KEEP_DELETES_MS;
 import static io.walnut.chaos.history.Fact.MAX_AGE_MS;
 import static io.walnut.chaos.history.Fact.MAX_BYTES;
 import static io.walnut.chaos.history.Fact.MAX_RECORDS;
@@ -66,6 +67,11 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
                         "by-size",
                         "by-age"),
                 of(
+                        "compaction",
+                        "records and deletes with keys, compactions, and reads of the whole log",
+                        ServiceClient::compaction,
+                        "by-key"),
+                of(
                         "take-process-append",
                         "workers that read a log, and move its cursor together with appends to two others",
                         ServiceClient::takeProcessAppend,
@@ -109,6 +115,10 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
             case "by-count" -> new Settings(none.withMaxRecords(KEPT_RECORDS), Map.of(MAX_RECORDS, KEPT_RECORDS));
             case "by-size" -> new Settings(none.withMaxBytes(KEPT_BYTES), Map.of(MAX_BYTES, KEPT_BYTES));
             case "by-age" -> new Settings(none.withMaxAge(KEPT_TIME), Map.of(MAX_AGE_MS, KEPT_TIME.toMillis()));
+            case "by-key" ->
+                new Settings(
+                        none.withCompactByKey(true).withKeepDeletes(KEPT_TIME),
+                        Map.of(KEEP_DELETES_MS, KEPT_TIME.toMillis()));
             default -> new Settings(none, Map.of());
         };
     }
@@ -129,6 +139,9 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
             ServiceLog log = new ServiceLog(walnut, recorder, each, new Random(0));
             for (int second = 0; second < SETTLE_SECONDS && isDue(walnut.details(each)); second++) {
                 Thread.sleep(Duration.ofSeconds(1));
+            }
+            if (settings(each).sent.compactByKey()) {
+                log.compact();
             }
             walnut.alter(each, LogSettings.KEEP_ALL);
             log.details(ServiceLog.with(SETTLED, 1));
