@@ -1,12 +1,18 @@
 package io.walnut.chaos.bugs;
 
 import static io.walnut.chaos.check.Anomaly.ALTERED;
+import static io.walnut.chaos.check.Anomaly.COMPACTED_WRONGLY;
+import static io.walnut.chaos.check.Anomaly.CONDITION_BROKEN;
 import static io.walnut.chaos.check.Anomaly.DIVERGENT;
 import static io.walnut.chaos.check.Anomaly.DUPLICATE;
 import static io.walnut.chaos.check.Anomaly.FAILED_APPEND_IS_THERE;
+import static io.walnut.chaos.check.Anomaly.FENCE_BROKEN;
 import static io.walnut.chaos.check.Anomaly.FUTURE;
 import static io.walnut.chaos.check.Anomaly.HOLE;
+import static io.walnut.chaos.check.Anomaly.LEASE_BROKEN;
 import static io.walnut.chaos.check.Anomaly.LOST;
+import static io.walnut.chaos.check.Anomaly.NOT_ATOMIC;
+import static io.walnut.chaos.check.Anomaly.NOT_EXACTLY_ONCE;
 import static io.walnut.chaos.check.Anomaly.REORDERED;
 import static io.walnut.chaos.check.Anomaly.REPLICAS_DIFFER;
 import static io.walnut.chaos.check.Anomaly.SILENT;
@@ -46,7 +52,7 @@ final class PlantedBugs {
     private PlantedBugs() {}
 
     static List<PlantedBug> all() {
-        return Stream.of(quiet(), processes(), namespaces(), harness(), engine(), node())
+        return Stream.of(quiet(), services(), processes(), namespaces(), harness(), engine(), node())
                 .flatMap(List::stream)
                 .toList();
     }
@@ -63,6 +69,18 @@ final class PlantedBugs {
 
     /** Snapshots all the time, so that a start from one is nothing rare. */
     private static final Map<String, String> SNAPSHOTS = Map.of("WALNUT_SNAPSHOT_EVERY", "3s");
+
+    /** One for each workload that uses more than appends and reads. */
+    private static List<PlantedBug> services() {
+        return List.of(
+                bug("condition-ignored", QUIET.doing("conditions"), CONDITION_BROKEN),
+                bug("fence-not-stored", QUIET.doing("fencing"), FENCE_BROKEN),
+                bug("atomic-append-in-parts", QUIET.doing("atomic"), NOT_ATOMIC),
+                bug("lost-lease-honoured", QUIET.doing("cursors"), LEASE_BROKEN),
+                bug("retention-off-by-one", QUIET.doing("retention"), TRIMMED_TOO_EARLY),
+                bug("newest-record-compacted", QUIET.doing("compaction"), COMPACTED_WRONGLY),
+                bug("results-without-their-move", QUIET.doing("take-process-append"), NOT_EXACTLY_ONCE));
+    }
 
     /** In clusters to which nothing happens. */
     private static List<PlantedBug> quiet() {
