@@ -10,15 +10,22 @@ import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Applies the commands that append batches, and those of their producers. Used by the applying thread. */
 final class BatchCommands {
+    private static final int MOST_UNPACKED = 4096;
+
+    /** The ids of the logs whose producers were unpacked last. */
+    private final Queue<Long> unpacked = new ArrayDeque<>();
+
     private final LogsById byId;
     private final NeededLsns needed;
     private final CursorCommands cursors;
@@ -68,7 +75,14 @@ final class BatchCommands {
                 outcomes.add(noLog(item));
                 continue;
             }
+            if (item.producerId() != 0 && log.unpack()) {
+                unpacked.add(log.id);
+            }
             AppendOutcome outcome = log.append(lsn, slot, item, timestampMs);
+            LogState oldest = unpacked.size() > MOST_UNPACKED ? byId.get(unpacked.remove()) : null;
+            if (oldest != null) {
+                oldest.pack();
+            }
             if (outcome instanceof Appended && log.neededLsn == LogState.NEEDS_NONE) {
                 needed.update(log);
             }

@@ -3,6 +3,7 @@ package io.walnut.wal.logs;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -107,19 +108,34 @@ final class Image {
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
-        putVarint(out, log.producers().all().size());
-        for (Producer producer : log.producers().all()) {
-            write(out, producer, version);
-        }
-        if (version > 2 && !log.producers().all().isEmpty()) {
-            putVarint(out, log.producers().forgottenBelow);
-        }
+        write(out, log.producers(), version);
         if (extras) {
             writeExtras(out, details, log.cursors(), version);
         }
         if (policy) {
             writePolicy(out, log.policy(), log.compaction());
         }
+    }
+
+    private static void write(DataOutputStream out, Producers producers, int version) throws IOException {
+        putVarint(out, producers.all().size());
+        for (Producer producer : producers.all()) {
+            write(out, producer, version);
+        }
+        if (version > 2 && !producers.all().isEmpty()) {
+            putVarint(out, producers.forgottenBelow);
+        }
+    }
+
+    /** Encodes producers as an image does, which takes a tenth of the memory of their objects. */
+    static byte[] pack(Producers producers) {
+        var bytes = new ByteArrayOutputStream();
+        try {
+            write(new DataOutputStream(bytes), producers, VERSION);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return bytes.toByteArray();
     }
 
     private static void writePolicy(DataOutputStream out, LogPolicy policy, Compaction compaction) throws IOException {

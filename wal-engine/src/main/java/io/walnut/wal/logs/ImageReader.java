@@ -18,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -159,6 +160,15 @@ final class ImageReader {
         }
     }
 
+    /** Decodes what {@link Image#pack} has encoded. */
+    static Producers unpack(byte[] packed) {
+        try {
+            return Objects.requireNonNull(readProducers(new ImageInput(packed), 0, VERSION));
+        } catch (IOException | MalformedException e) {
+            throw new IllegalStateException("packed producers cannot be decoded", e);
+        }
+    }
+
     private static @Nullable Producers readProducers(ImageInput in, long logId, int version)
             throws IOException, MalformedException {
         long count = in.varint();
@@ -238,13 +248,20 @@ final class ImageReader {
 
         private final InputStream source;
         private final CRC32C crc = new CRC32C();
-        private final byte[] buffer = new byte[BUFFER_BYTES];
+        private final byte[] buffer;
         private int at;
         private int counted; // end of the bytes in the buffer that the checksum already includes
         private int end;
 
         ImageInput(InputStream source) {
             this.source = source;
+            this.buffer = new byte[BUFFER_BYTES];
+        }
+
+        ImageInput(byte[] bytes) {
+            this.source = InputStream.nullInputStream();
+            this.buffer = bytes;
+            this.end = bytes.length;
         }
 
         /** Reads the next bytes into the buffer. Returns false at the end of the stream. */

@@ -100,7 +100,7 @@ public final class LogIndex {
             return rejected(Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + VERSION);
         }
         if (to > version) {
-            byId.inOrder().forEachRemaining(log -> log.producers().upgrade(log.endOffset()));
+            byId.inOrder().forEachRemaining(LogState::upgrade);
             version = (int) to;
         }
         return new Result.Appends(List.of());

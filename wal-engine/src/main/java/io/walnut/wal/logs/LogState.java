@@ -11,6 +11,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -24,12 +25,17 @@ final class LogState extends BatchIndex {
     /** The value of {@link #neededLsn} for a log without records, which needs nothing in the WAL. */
     static final long NEEDS_NONE = Long.MAX_VALUE;
 
+    /** Logs with more producers are few, and unpacking them would delay an append. */
+    private static final int MOST_PACKED = 16;
+
     final long id;
     final byte[] nameBytes; // not a String, which would be one more object for each of perhaps a million logs
     final long createdMs;
 
     private boolean sealed;
     private @Nullable Extras extras; // null for most logs
+    private @Nullable Producers producers; // Invariant: at most one of these two is set
+    private byte @Nullable [] packedProducers;
 
     /** Lowest LSN that the log needs. Used only by {@link NeededLsns}. */
     long neededLsn = NEEDS_NONE;
@@ -39,7 +45,7 @@ final class LogState extends BatchIndex {
 
     /** The state that most idle logs do not have, in an object of its own to save memory. */
     private static final class Extras {
-        final Producers producers = new Producers();
+
         final Cursors cursors = new Cursors();
         LogSettings settings = LogSettings.KEEP_ALL;
         LogPolicy policy = LogPolicy.NONE;
@@ -81,7 +87,34 @@ final class LogState extends BatchIndex {
 
     /** Checks or changes the producers. */
     synchronized Result withProducers(Function<Producers, Result> action) {
-        return action.apply(extras().producers);
+        unpack();
+        Result result = action.apply(producers());
+        pack();
+        return result;
+    }
+
+    synchronized void upgrade() {
+        unpack();
+        producers().upgrade(endOffset());
+        pack();
+    }
+
+    /** Prepares the producers for appends. Returns false if they were prepared already. */
+    synchronized boolean unpack() {
+        if (producers != null) {
+            return false;
+        }
+        producers = producers();
+        packedProducers = null;
+        return true;
+    }
+
+    /** Makes the producers take little memory, because the log may be idle from now on. */
+    synchronized void pack() {
+        if (producers != null && producers.all().size() <= MOST_PACKED) {
+            packedProducers = producers.all().isEmpty() ? null : Image.pack(producers);
+            producers = null;
+        }
     }
 
     /** Checks or changes the cursors. */
@@ -98,7 +131,7 @@ final class LogState extends BatchIndex {
         int bytes = item.bytes().remaining();
         add(new BatchLocation(lsn, slot, offset, item.count(), timestampMs, bytes));
         if (item.producerId() != 0) {
-            extras().producers.remember(item, offset, timestampMs);
+            Objects.requireNonNull(producers, "not unpacked").remember(item, offset, timestampMs);
         }
         if (item.writerEpoch() > writerEpoch()) {
             extras().writerEpoch = item.writerEpoch();
@@ -138,7 +171,8 @@ final class LogState extends BatchIndex {
 
     /** Returns the outcome of an append that is not the next one of its producer, or null if it is. */
     private @Nullable AppendOutcome checkSequence(AppendItem item) {
-        Producer producer = extras == null ? null : extras.producers.get(item.producerId());
+        Producers known = producers();
+        Producer producer = known.get(item.producerId());
         int epochs = producer == null ? 1 : Integer.compareUnsigned(item.producerEpoch(), producer.epoch);
         if (producer != null && epochs < 0) {
             return notAppended(
@@ -151,7 +185,7 @@ final class LogState extends BatchIndex {
                                     Integer.toUnsignedString(item.producerEpoch())),
                     Integer.toUnsignedLong(producer.epoch));
         }
-        if (producer == null && !sealed && extras != null && item.beganAt() < extras.producers.forgottenBelow) {
+        if (producer == null && !sealed && item.beganAt() < known.forgottenBelow) {
             return notAppended(
                     Reason.OUT_OF_SEQUENCE,
                     "log '%s' does not know producer %016x, and may have forgotten it"
@@ -341,9 +375,11 @@ final class LogState extends BatchIndex {
         each(taker);
     }
 
-    /** Returns the producers in the order of their last appends. For the applying thread only. */
+    /** Returns the producers, or a copy if they are packed. For the applying thread only. */
     synchronized Producers producers() {
-        return extras == null ? new Producers() : extras.producers;
+        return producers != null
+                ? producers
+                : packedProducers != null ? ImageReader.unpack(packedProducers) : new Producers();
     }
 
     /** Restores the state of the log from an image, after its batches were added. Name and id are already set. */
@@ -356,10 +392,8 @@ final class LogState extends BatchIndex {
             extras().writerEpoch = details.writerEpoch();
         }
         cursors.forEach((name, cursor) -> extras().cursors.put(name, cursor));
-        if (producers != null) {
-            producers.all().forEach(extras().producers::restore);
-            extras().producers.forgottenBelow = producers.forgottenBelow;
-        }
+        this.producers = producers;
+        pack();
     }
 
     synchronized void restorePolicy(LogPolicy policy, Compaction compaction) {

@@ -31,6 +31,36 @@ class LogIndexSizeTest {
     }
 
     @Test
+    void theProducerOfAnIdleLogCostsUnder64Bytes() {
+        long without = bytesOfALogWithOneBatch(0);
+        assertThat(without).isLessThan(200);
+        assertThat(bytesOfALogWithOneBatch(-7) - without).isLessThan(64);
+    }
+
+    private static long bytesOfALogWithOneBatch(long producer) {
+        long before = usedBytes();
+        LogIndex index = new LogIndex();
+        long now = 1_800_000_000_000L;
+        for (int i = 1; i <= LOGS; i++) {
+            index.apply(2L * i, new Command.Create(now, "log-%07d".formatted(i)).encode());
+            index.apply(2L * i + 1, stamped(now, i, producer));
+        }
+        long each = (usedBytes() - before) / LOGS - "log-0000000".length();
+        System.out.println(
+                "idle log with producer " + producer + ": " + each + " bytes beside the characters of its name");
+        index.apply(3L * LOGS, stamped(now, 1, producer));
+        assertThat(index.describe("log-0000001").orElseThrow().endOffset())
+                .as("after a retry")
+                .isEqualTo(producer == 0 ? 2 : 1);
+        return each;
+    }
+
+    private static ByteBuffer stamped(long timestampMs, long logId, long producer) {
+        return new Append(timestampMs, List.of(new AppendItem(logId, producer, 1, 0, 1, 0, ByteBuffer.allocate(100))))
+                .encode();
+    }
+
+    @Test
     void aBatchCostsAFewBytes() throws Exception {
         LogIndex index = new LogIndex();
         index.apply(0, new Command.Create(1000, "a").encode());
