@@ -336,6 +336,10 @@ class WalnutCliTest {
                         "log",
                         "alter",
                         "log"),
+                new Bad(ExitCode.USAGE, "give only one", "append", "log", "--key", "k", "--delete"),
+                new Bad(ExitCode.USAGE, "--key-separator is empty", "append", "log", "--key-separator="),
+                new Bad(ExitCode.USAGE, "--after is 0; expected 1 or more", "read", "log", "--after", "0"),
+                new Bad(ExitCode.USAGE, "gzip", "log", "alter", "log", "--compression", "gzip"),
                 new Bad(ExitCode.USAGE, "EPOCH is 0; expected 1 or more", "log", "fence", "log", "0"),
                 new Bad(ExitCode.USAGE, "'yesterday' is not a time; expected", "find", "log", "yesterday"),
                 new Bad(

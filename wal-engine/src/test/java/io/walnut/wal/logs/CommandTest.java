@@ -4,10 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -31,6 +35,10 @@ class CommandTest {
             new Command.CommitCursor("a/b", 300, "reader", 77),
             new Command.Append(6, APPEND.items(), true),
             new Command.Upgrade(2),
+            new Command.Configure(5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L)),
+            new Command.Expire(5, List.of(300L, 1L)),
+            new Command.Compact(
+                    300, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
             new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
@@ -45,6 +53,25 @@ class CommandTest {
         for (Command command : ALL) {
             assertThat(Command.decode(command.encode())).isEqualTo(command);
         }
+    }
+
+    @Test
+    void theCommandsOfVersion2HaveTheBytesOfTheFormat() {
+        assertThat(hex(new Command.Upgrade(2))).isEqualTo("010b0200000000000000");
+        assertThat(hex(new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", 2, 3, 4)))))
+                .isEqualTo("010c060000000000000000000000010000000100000000000000020000000000"
+                        + "000003000000000000000400000000000000010072");
+        assertThat(hex(new Command.Lease(6, 300, "r", "w", 7, 5)))
+                .isEqualTo("010d06000000000000002c010000000000000700000000000000050000000000" + "0000010072010077");
+        assertThat(hex(new Command.Configure(
+                        5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L))))
+                .isEqualTo("010f05000000000000002c010000000000000102010900000000000000070200" + "000000000000010061");
+        assertThat(hex(new Command.Expire(5, List.of(300L, 1L))))
+                .isEqualTo("01100500000000000000020000002c010000000000000100000000000000");
+        assertThat(hex(new Command.Compact(
+                        300, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6))))
+                .isEqualTo("01112c0100000000000001000000010000000000000003000000000000000400"
+                        + "00000000000005000000000000000600000000000000");
     }
 
     @Test

@@ -4,16 +4,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class LogIndexTest {
@@ -384,6 +388,25 @@ class LogIndexTest {
 
         assertThat(HexFormat.of().formatHex(save(index))).isEqualTo(GOLDEN_IMAGE);
         assertThat(save(load(GOLDEN_IMAGE))).isEqualTo(save(index));
+    }
+
+    @Test
+    void anImageOfVersion3HasTheBytesOfTheFormat() throws Exception {
+        apply(new Command.Upgrade(2));
+        LogInfo a = create("a");
+        apply(new Command.Configure(
+                0, "a", a.id(), false, Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.COMPRESSION, 2L)));
+        append(5000, item(a, 1, 7, 0, 0), item(a, 3, 0, 0, 0));
+        apply(new Command.OpenProducer(a.id(), 7, 0, false));
+        apply(new Command.Lease(5000, a.id(), "r", "w", 1000, 0));
+        apply(new Command.Compact(
+                a.id(), new Compaction(new OffsetRanges.Builder().add(0, 2).build(), 4, 5, 6)));
+
+        String golden = "574c4f475303000000000000000200000000000013880000000101000161e8078827000406010301"
+                + "01038827030100000000000000070000000100020100000000020000000000000001000172000000"
+                + "017705f02e010002000000010002040506c100f841";
+        assertThat(HexFormat.of().formatHex(save(index))).isEqualTo(golden);
+        assertThat(save(load(golden))).isEqualTo(save(index));
     }
 
     @Test
