@@ -22,6 +22,12 @@ final class Cursors {
         return byName;
     }
 
+    Map<String, Long> offsets() {
+        Map<String, Long> offsets = new TreeMap<>();
+        byName.forEach((name, cursor) -> offsets.put(name, cursor.offset()));
+        return offsets;
+    }
+
     private CursorState get(String cursor) {
         return byName.getOrDefault(cursor, CursorState.NEW);
     }

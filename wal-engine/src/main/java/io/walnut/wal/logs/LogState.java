@@ -71,13 +71,7 @@ final class LogState extends BatchIndex {
         Extras known = extras;
         return known == null
                 ? new LogDetails(info(), LogSettings.KEEP_ALL, bytes(), 0, Map.of())
-                : new LogDetails(info(), known.settings, bytes(), known.writerEpoch, offsets(known.cursors));
-    }
-
-    private static Map<String, Long> offsets(Cursors cursors) {
-        Map<String, Long> offsets = new TreeMap<>();
-        cursors.all().forEach((name, cursor) -> offsets.put(name, cursor.offset()));
-        return offsets;
+                : new LogDetails(info(), known.settings, bytes(), known.writerEpoch, known.cursors.offsets());
     }
 
     /** Returns a copy of the cursors, sorted by name. */
