@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -241,13 +242,16 @@ final class AppendPipeline implements AppendCall.Listener {
     /**
      * Closes this pipeline if it has been idle for the given time, and returns whether it did. A pipeline with an unknown outcome
      * stays open, because the next append of the same producer settles it.
+     *
+     * @param onClosed runs before any other thread can find this pipeline closed
      */
-    boolean closeIfIdle(long idleNanos) {
+    boolean closeIfIdle(long idleNanos, Consumer<PendingBatches> onClosed) {
         lock.lock();
         try {
-            if (pending.isUnsettled() || pending.emptyForNanos() < idleNanos) {
+            if (pending.isUnsettled() || pending.emptyForNanos() < idleNanos || !waitingForRoom.isEmpty()) {
                 return false;
             }
+            onClosed.accept(pending);
             closed = true;
             session.hangUp();
             return true;

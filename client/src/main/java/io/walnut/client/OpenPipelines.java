@@ -19,6 +19,9 @@ final class OpenPipelines {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
     private static final long MAX_IDLE_NANOS = TimeUnit.SECONDS.toNanos(60);
 
+    /** Beyond this number, pipelines of single appends are closed as soon as they are idle. */
+    static final int MAX_KEPT = 512;
+
     private final ClusterAccess cluster;
     private final ScheduledExecutorService timer;
     private final AbandonedProducers abandoned = new AbandonedProducers();
@@ -27,6 +30,12 @@ final class OpenPipelines {
     private final ConcurrentMap<String, AppendPipeline> shared = new ConcurrentHashMap<>();
 
     private final Set<AppendPipeline> ofAppenders = ConcurrentHashMap.newKeySet();
+
+    /**
+     * The producer of the next pipeline of single appends. With a new id each time, a client that goes round many logs would fill
+     * them with producers. Written only by {@link #tick}. Invariant: no closed pipeline has used this epoch or a later one.
+     */
+    private volatile Producer nextShared = Producer.create();
 
     OpenPipelines(ClusterAccess cluster, ScheduledExecutorService timer) {
         this.cluster = cluster;
@@ -40,7 +49,9 @@ final class OpenPipelines {
         while (true) {
             cluster.transport().checkOpen();
             AppendPipeline pipeline = shared.computeIfAbsent(
-                    log, name -> open(name, AppenderOptions.defaults(), AfterFailure.CONTINUE, new PendingBatches()));
+                    log,
+                    name -> open(
+                            name, AppenderOptions.defaults(), AfterFailure.CONTINUE, new PendingBatches(nextShared)));
             if (pipeline.submit(batch)) {
                 return batch;
             }
@@ -70,12 +81,26 @@ final class OpenPipelines {
     void tick() {
         ofAppenders.forEach(OpenPipelines::tick);
         shared.forEach((log, pipeline) -> {
-            if (pipeline.closeIfIdle(MAX_IDLE_NANOS)) {
+            if (pipeline.closeIfIdle(shared.size() > MAX_KEPT ? 1 : MAX_IDLE_NANOS, this::retire)) {
                 shared.remove(log, pipeline);
             } else {
                 tick(pipeline);
             }
         });
+    }
+
+    private void retire(PendingBatches closed) {
+        Producer used = closed.producer();
+        if (closed.wasEverUnsettled() || used.epoch() < 0) {
+            // Further epochs would make the log forget the one that may still be resolved, or run out.
+            nextShared = Producer.create();
+        } else if (used.id() == nextShared.id() && Integer.compareUnsigned(used.epoch(), nextShared.epoch()) >= 0) {
+            nextShared = used.nextEpoch();
+        }
+    }
+
+    int sharedCount() {
+        return shared.size();
     }
 
     /** A defect in one pipeline fails only its own appends: it must not end the timer task that enforces all deadlines. */

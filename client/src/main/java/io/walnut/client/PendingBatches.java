@@ -32,6 +32,8 @@ final class PendingBatches {
     /** True once the log may be asked about an earlier epoch of this producer. */
     private boolean askedLater;
 
+    private boolean everUnsettled;
+
     /** The end of the log as it was last seen, and as it had been seen when this epoch began. */
     private long seenEnd;
 
@@ -43,7 +45,12 @@ final class PendingBatches {
 
     /** Creates an empty list for a new producer. */
     PendingBatches() {
-        this.producer = Producer.create();
+        this(Producer.create());
+    }
+
+    /** Creates an empty list for a producer in an epoch that it has not used on this log. */
+    PendingBatches(Producer producer) {
+        this.producer = producer;
     }
 
     /** Creates an empty list for a producer that has left batches of unknown outcome behind, in its next epoch. */
@@ -75,6 +82,10 @@ final class PendingBatches {
 
     Producer producer() {
         return producer;
+    }
+
+    boolean wasEverUnsettled() {
+        return everUnsettled;
     }
 
     boolean isUnsettled() {
@@ -243,6 +254,7 @@ final class PendingBatches {
     private void nextEpoch() {
         producer = askedLater && !unsettled ? Producer.create() : producer.nextEpoch();
         askedLater = unsettled;
+        everUnsettled |= unsettled;
         beganAt = seenEnd;
     }
 

@@ -22,12 +22,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Linger, interceptors, hints to wait, and the bounds of asynchronous calls. */
+/** Linger, interceptors, hints to wait, and the bounds of a client. */
 class ClientOptionsTest {
     private static final Record RECORD = Record.of(new byte[10]);
     private static final Duration PATIENCE = Duration.ofSeconds(20);
@@ -134,5 +135,24 @@ class ClientOptionsTest {
         assertThatThrownBy(client.describeAsync("log")::join).hasCauseInstanceOf(WalnutException.Overloaded.class);
         client.close();
         assertThat(CompletableFuture.allOf(calls)).failsWithin(PATIENCE).withThrowableOfType(ExecutionException.class);
+    }
+
+    @Test
+    void aClientThatGoesRoundManyLogsKeepsFewStreamsAndOneProducer() throws Exception {
+        List<String> logs = IntStream.range(0, 20_000).mapToObj(i -> "log-" + i).toList();
+        synchronized (cluster) {
+            logs.forEach(log -> cluster.logs.put(log, new FakeCluster.FakeLog(cluster.logs.size() + 1L)));
+        }
+        for (int from = 0; from < 22_000; from += 1_000) {
+            var appends = logs.stream()
+                    .skip(from % logs.size())
+                    .limit(1_000)
+                    .map(log -> client.appendAsync(log, RECORD))
+                    .toList();
+            long offset = from / logs.size();
+            assertThat(appends).allMatch(append -> append.join().firstOffset() == offset);
+            Await.until(() -> client.pipelines.sharedCount() <= OpenPipelines.MAX_KEPT);
+        }
+        assertThat(cluster.logs.values()).allMatch(log -> log.producers.size() <= 1);
     }
 }
