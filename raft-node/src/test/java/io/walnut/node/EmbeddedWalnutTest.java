@@ -1,0 +1,103 @@
+package io.walnut.node;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.client.Log;
+import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Embedded logs in a process of their own. */
+class EmbeddedWalnutTest {
+    /** Appends each offset as a record, and prints it once it is acknowledged. */
+    static final class Service {
+        private Service() {}
+
+        public static void main(String[] args) {
+            try (Walnut walnut = EmbeddedWalnut.open(Path.of(args[0]))) {
+                Log log = walnut.log("numbers");
+                long from = log.createIfAbsent(LogSettings.KEEP_ALL).endOffset();
+                for (long offset = from; offset < from + Long.parseLong(args[1]); offset++) {
+                    System.out.println("acknowledged "
+                            + log.append(Record.of(Long.toString(offset).getBytes(UTF_8)))
+                                    .firstOffset());
+                }
+                Thread.currentThread().interrupt(); // as when a framework shuts the service down
+            }
+        }
+    }
+
+    private static Process start(Path data, int records) throws IOException {
+        return new ProcessBuilder(
+                        ProcessHandle.current().info().command().orElseThrow(),
+                        "-XX:TieredStopAtLevel=1",
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        Service.class.getName(),
+                        data.toString(),
+                        Integer.toString(records))
+                .redirectErrorStream(true)
+                .start();
+    }
+
+    @Test
+    @Timeout(180)
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "reads /proc")
+    void aServiceHasNoPortSurvivesAKillAndEndsAfterClosing(@TempDir Path data) throws Exception {
+        Process service = start(data, 1_000_000);
+        try {
+            assertThat(service.inputReader(UTF_8).lines().anyMatch("acknowledged 99"::equals))
+                    .isTrue();
+            assertThat(tcpSockets(service.pid())).isEmpty();
+            service.destroyForcibly().waitFor();
+            service = start(data, 1);
+            assertThat(service.waitFor()).isZero();
+        } finally {
+            service.destroyForcibly();
+        }
+        try (Walnut walnut = EmbeddedWalnut.open(data)) {
+            List<String> values = LogContractTest.values(walnut.read("numbers", 0));
+            assertThat(values)
+                    .hasSizeGreaterThan(100)
+                    .isEqualTo(IntStream.range(0, values.size())
+                            .mapToObj(Integer::toString)
+                            .toList());
+        }
+    }
+
+    private static List<String> tcpSockets(long pid) throws IOException {
+        List<String> sockets = new ArrayList<>();
+        try (DirectoryStream<Path> tables = Files.newDirectoryStream(Path.of("/proc/" + pid + "/net"), "{tcp,tcp6}")) {
+            for (Path table : tables) {
+                Files.readAllLines(table)
+                        .forEach(row -> sockets.add("socket:[" + row.strip().split(" +", -1)[9] + "]"));
+            }
+        }
+        List<String> open = new ArrayList<>();
+        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(Path.of("/proc/" + pid + "/fd"))) {
+            for (Path descriptor : descriptors) {
+                try {
+                    open.add(Files.readSymbolicLink(descriptor).toString());
+                } catch (NoSuchFileException e) {
+                    // It was closed meanwhile.
+                }
+            }
+        }
+        sockets.retainAll(open);
+        return sockets;
+    }
+}
