@@ -4,10 +4,22 @@ import io.walnut.cli.bench.BenchAppend;
 import io.walnut.cli.bench.BenchRead;
 import io.walnut.cli.bench.BenchResult;
 import io.walnut.cli.bench.BenchRun;
+import io.walnut.cli.bench.EndToEnd;
+import io.walnut.cli.bench.Plot;
 import io.walnut.client.LogInfo;
+import io.walnut.client.LogReader;
+import io.walnut.client.ReadOptions;
 import io.walnut.client.Walnut;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -15,7 +27,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code walnut bench append|read}. */
+/** {@code walnut bench append|read|e2e}. */
 @Command(
         name = "bench",
         mixinStandardHelpOptions = true,
@@ -30,7 +42,7 @@ public final class BenchCommand implements Runnable {
         throw UsageErrors.verbMissing(spec);
     }
 
-    /** Options and checks that both commands share. */
+    /** Options and checks that all commands share. */
     abstract static class Verb implements Callable<Integer>, PrintingCommand {
         final Terminal terminal;
 
@@ -154,6 +166,102 @@ public final class BenchCommand implements Runnable {
             }
             BenchResult result = run().measure(new BenchRead(log));
             return report(result, "read, " + clients + " clients");
+        }
+    }
+
+    @Command(
+            name = "e2e",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Append at a fixed rate and measure the time until a tail has each record.",
+                "Exit code 7: --verify has found a violation."
+            })
+    static final class E2e extends Verb {
+        @Option(
+                names = "--record-size",
+                paramLabel = "BYTES",
+                defaultValue = "100",
+                description = "Size of each record's value (default: ${DEFAULT-VALUE}).")
+        int recordSize;
+
+        @Option(
+                names = "--rate",
+                paramLabel = "RECORDS",
+                defaultValue = "1000",
+                description = "Records per second, of all clients together (default: ${DEFAULT-VALUE}).")
+        int rate;
+
+        @Option(
+                names = "--verify",
+                description =
+                        "Check that each record arrives once, in order, unchanged and at its acknowledged offset.")
+        boolean verify;
+
+        @Option(names = "--node", paramLabel = "HOST:PORT", description = "Tail at this node (default: any).")
+        Optional<String> node;
+
+        @Option(
+                names = "--plot",
+                paramLabel = "FILE.png",
+                description = "Draw the latencies by percentile and over time.")
+        Optional<Path> plotFile;
+
+        E2e(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        public Integer call() throws IOException {
+            checkCommon();
+            require("--record-size", recordSize, EndToEnd.MIN_RECORD_BYTES, 16 << 20);
+            require("--rate", rate, 1, 10_000_000);
+            Optional<Plot> plot = plotFile.map(file -> Plot.into(file, spec.commandLine()));
+            EndToEnd.Outcome outcome = measure();
+            Histogram latencies = outcome.delivered().latencies();
+            Map<String, @Nullable Object> fields = new BenchResult(
+                            latencies,
+                            latencies.getTotalCount() * recordSize,
+                            outcome.violations().size(),
+                            outcome.seconds(),
+                            null)
+                    .fields(outcome.delivered().workload());
+            fields.put("max_us", latencies.getMaxValue() / 1_000);
+            fields.put("ack_p99_us", outcome.acknowledged().latencies().getValueAtPercentile(99) / 1_000);
+            fields.put("verified", outcome.verified());
+            client.output.print(terminal, fields);
+            outcome.violations().forEach(violation -> terminal.err().println("walnut: " + violation));
+            if (plot.isPresent()) {
+                plot.get().draw(List.of(outcome.delivered(), outcome.acknowledged()));
+            }
+            return outcome.violations().isEmpty() ? ExitCode.OK : ExitCode.DAMAGED;
+        }
+
+        private EndToEnd.Outcome measure() throws IOException {
+            List<Walnut> writers = new ArrayList<>();
+            try (Walnut reading = client.connect(terminal)) {
+                ReadOptions from =
+                        ReadOptions.from(reading.createLogIfAbsent(log).endOffset());
+                for (int i = 0; i < clients; i++) {
+                    writers.add(client.connect(terminal));
+                }
+                try (LogReader tail = reading.tail(log, node.map(from::at).orElse(from))) {
+                    return EndToEnd.measure(
+                            new EndToEnd.Plan(
+                                    log,
+                                    recordSize,
+                                    rate,
+                                    Duration.ofSeconds(warmUp),
+                                    Duration.ofSeconds(seconds),
+                                    client.deadline,
+                                    verify),
+                            writers,
+                            tail);
+                }
+            } catch (IllegalArgumentException e) {
+                throw new CommandLine.ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
+            } finally {
+                writers.forEach(Walnut::close);
+            }
         }
     }
 }

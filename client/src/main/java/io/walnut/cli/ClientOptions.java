@@ -1,7 +1,9 @@
 package io.walnut.cli;
 
+import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -14,6 +16,8 @@ import picocli.CommandLine.TypeConversionException;
 final class ClientOptions extends OutputOption {
     static final String DEFAULT_ENDPOINTS = "127.0.0.1:7420";
 
+    private static final Duration LONGEST_ASK = Duration.ofSeconds(3);
+
     @Spec(Target.MIXEE)
     CommandSpec spec;
 
@@ -22,9 +26,13 @@ final class ClientOptions extends OutputOption {
             paramLabel = "HOST:PORT,...",
             defaultValue = "${env:WALNUT_ENDPOINTS:-" + DEFAULT_ENDPOINTS + "}",
             description =
-                    "One or more nodes of the cluster; the others are discovered from them (default: WALNUT_ENDPOINTS, or "
+                    "One or more nodes of the cluster; the others are discovered from them (default: WALNUT_ENDPOINTS, the current context, or "
                             + DEFAULT_ENDPOINTS + ").")
     String endpoints;
+
+    @Option(names = "--context", paramLabel = "NAME", description = "Cluster to connect to; see 'walnut context'.")
+    @Nullable
+    String context;
 
     @Option(
             names = "--deadline",
@@ -44,9 +52,25 @@ final class ClientOptions extends OutputOption {
         return endpoints.equals(DEFAULT_ENDPOINTS);
     }
 
+    /** Connects with a short deadline, so that a member that hangs does not hold up the answers of the others. */
+    Walnut connectForSurvey(Terminal terminal) {
+        return connect(terminal, deadline.compareTo(LONGEST_ASK) < 0 ? deadline : LONGEST_ASK);
+    }
+
+    /** Asks until the deadline, and fails with the reasons. */
+    ClusterStatus awaitStatus(Terminal terminal) {
+        try (Walnut walnut = connect(terminal)) {
+            return walnut.status();
+        }
+    }
+
     Walnut connect(Terminal terminal) {
+        return connect(terminal, deadline);
+    }
+
+    private Walnut connect(Terminal terminal, Duration limit) {
         try {
-            return terminal.connect().apply(endpoints, deadline);
+            return terminal.connect().apply(endpoints, limit);
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
         }

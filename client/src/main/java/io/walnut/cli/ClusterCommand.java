@@ -1,9 +1,9 @@
 package io.walnut.cli;
 
+import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,7 +39,7 @@ final class ClusterCommand implements Runnable {
                 "Exit code 4: no member that answered is the leader."
             })
     static final class Status implements Callable<Integer>, PrintingCommand {
-        private static final Duration LONGEST_ASK = Duration.ofSeconds(3);
+
         private static final List<String> COLUMNS = List.of(
                 "node",
                 "address",
@@ -68,10 +68,9 @@ final class ClusterCommand implements Runnable {
         public Integer call() throws IOException {
             ClusterStatus seen;
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
-            Duration ask = client.deadline.compareTo(LONGEST_ASK) < 0 ? client.deadline : LONGEST_ASK;
-            try (Walnut asking = terminal.connect().apply(client.endpoints, ask)) {
+            try (Walnut asking = client.connectForSurvey(terminal)) {
                 MemberSurvey survey = MemberSurvey.of(asking, client.endpoints);
-                seen = survey.anyAnswer().orElseGet(this::retry);
+                seen = survey.anyAnswer().orElseGet(() -> client.awaitStatus(terminal));
                 survey.askMembersOf(seen);
                 for (ClusterStatus.Member member : seen.members()) {
                     rows.add(row(survey, seen.clusterId(), member));
@@ -98,13 +97,6 @@ final class ClusterCommand implements Runnable {
                                         : ""));
             }
             return rows.stream().anyMatch(row -> "leader".equals(row.get("role"))) ? ExitCode.OK : ExitCode.UNAVAILABLE;
-        }
-
-        /** Asks until the deadline, and fails with the reasons. */
-        private ClusterStatus retry() {
-            try (Walnut walnut = client.connect(terminal)) {
-                return walnut.status();
-            }
         }
 
         private static Map<String, @Nullable Object> row(

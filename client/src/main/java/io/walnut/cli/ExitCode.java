@@ -19,6 +19,8 @@ public final class ExitCode {
     public static final int CONFLICT = 6;
     /** Bytes differ from what their writer sent. */
     public static final int DAMAGED = 7;
+    /** {@code explain}: something is wrong, or the answer is no. */
+    public static final int NOT_OK = 8;
     /** Ctrl-C. */
     public static final int INTERRUPTED = 130;
     /** The reader of the output has gone. */

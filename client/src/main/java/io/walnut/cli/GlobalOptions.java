@@ -1,9 +1,15 @@
 package io.walnut.cli;
 
+import io.walnut.cli.context.Contexts;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 
 /** The options of {@link ClientOptions} in front of the command. Those after it take precedence. */
@@ -11,6 +17,10 @@ final class GlobalOptions {
     @Option(names = "--endpoints", paramLabel = "HOST:PORT,...", description = "Nodes to connect to.")
     @Nullable
     String endpoints;
+
+    @Option(names = "--context", paramLabel = "NAME", description = "Cluster to connect to; see 'walnut context'.")
+    @Nullable
+    String context;
 
     @Option(
             names = "--deadline",
@@ -30,7 +40,7 @@ final class GlobalOptions {
     boolean debug;
 
     /** Copies the options in front of the command to the command. */
-    static void inherit(ParseResult top) {
+    static void inherit(ParseResult top, @Nullable Path contexts) {
         ParseResult verb = verb(top);
         GlobalOptions global = mixin(top.commandSpec(), GlobalOptions.class);
         OutputOption form = mixin(verb.commandSpec(), OutputOption.class);
@@ -48,6 +58,30 @@ final class GlobalOptions {
             own.deadline = global.deadline;
         }
         own.debug |= global.debug;
+        CommandLine command = verb.commandSpec().commandLine();
+        try {
+            boolean namesCluster = own.context != null || verb.hasMatchedOption("--endpoints");
+            applyContext(namesCluster ? verb : top, own, contexts);
+        } catch (IllegalArgumentException e) {
+            throw new ParameterException(command, String.valueOf(e.getMessage()), e);
+        } catch (IOException e) {
+            throw new CommandLine.ExecutionException(command, String.valueOf(e.getMessage()), e);
+        }
+    }
+
+    /** Reads the file only if it decides, so that a mistake in it does not stop commands that name their endpoints. */
+    private static void applyContext(ParseResult options, ClientOptions client, @Nullable Path file)
+            throws IOException {
+        Optional<String> named =
+                Optional.ofNullable(options.matchedOption("--context")).map(option -> option.<String>getValue());
+        boolean hasEndpoints = options.hasMatchedOption("--endpoints");
+        if (named.isPresent() && hasEndpoints) {
+            throw new IllegalArgumentException("--context and --endpoints both name a cluster; give only one of them");
+        }
+        if (file != null && (named.isPresent() || (!hasEndpoints && System.getenv("WALNUT_ENDPOINTS") == null))) {
+            Contexts contexts = Contexts.read(file);
+            named.or(contexts::current).ifPresent(name -> client.endpoints = contexts.endpoints(name));
+        }
     }
 
     /** The options of the command that runs; null if it does not connect to a cluster. */

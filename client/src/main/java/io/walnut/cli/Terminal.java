@@ -1,15 +1,18 @@
 package io.walnut.cli;
 
+import io.walnut.cli.context.Contexts;
 import io.walnut.client.Walnut;
 import java.io.BufferedOutputStream;
 import java.io.Console;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
@@ -21,17 +24,28 @@ import org.jspecify.annotations.Nullable;
  * @param out buffered; call {@code flush} to write through
  * @param interactive {@code err} is a terminal, so progress may be shown
  * @param connect creates a client for these endpoints with this deadline
+ * @param contexts the file with the names of clusters; null for none
  */
 record Terminal(
         @Nullable InputStream in,
         OutputStream out,
         PrintStream err,
         boolean interactive,
-        BiFunction<String, Duration, Walnut> connect) {
+        BiFunction<String, Duration, Walnut> connect,
+        @Nullable Path contexts) {
     private static final int BUFFER_BYTES = 64 << 10;
 
     /** Set by the launcher: within the JVM, a closed standard input looks like one that is open. */
     private static final String STDIN = "walnut.stdin";
+
+    Terminal(
+            @Nullable InputStream in,
+            OutputStream out,
+            PrintStream err,
+            boolean interactive,
+            BiFunction<String, Duration, Walnut> connect) {
+        this(in, out, err, interactive, connect, null);
+    }
 
     static Terminal system() {
         return new Terminal(
@@ -40,7 +54,8 @@ record Terminal(
                 System.err,
                 isTerminal(),
                 (endpoints, deadline) ->
-                        Walnut.builder().endpoints(endpoints).deadline(deadline).build());
+                        Walnut.builder().endpoints(endpoints).deadline(deadline).build(),
+                Contexts.usualFile());
     }
 
     @SuppressWarnings("SystemConsoleNull") // null on Java 17 to 21, which this module runs on
@@ -89,5 +104,47 @@ record Terminal(
     /** The stream behind picocli's writer, which remembers failures for {@link CheckedOutput#check}. */
     CheckedOutput checkedOutput() {
         return new CheckedOutput(out);
+    }
+
+    /** Remembers why a write failed, because the PrintWriter through which commands print swallows it. */
+    static final class CheckedOutput extends FilterOutputStream {
+        private volatile @Nullable IOException failure;
+
+        CheckedOutput(OutputStream out) {
+            super(out);
+        }
+
+        @Override
+        public void write(int b) throws IOException {
+            write(new byte[] {(byte) b}, 0, 1);
+        }
+
+        @Override
+        public void write(byte[] bytes, int from, int length) throws IOException {
+            try {
+                out.write(bytes, from, length);
+            } catch (IOException e) {
+                failure = e;
+                throw e;
+            }
+        }
+
+        @Override
+        public void flush() throws IOException {
+            try {
+                out.flush();
+            } catch (IOException e) {
+                failure = e;
+                throw e;
+            }
+        }
+
+        /** Throws the last failure, if there was one. */
+        void check() throws IOException {
+            IOException seen = failure;
+            if (seen != null) {
+                throw Terminal.failure(seen);
+            }
+        }
     }
 }

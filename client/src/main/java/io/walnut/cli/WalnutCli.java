@@ -1,5 +1,6 @@
 package io.walnut.cli;
 
+import io.walnut.cli.help.Examples;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
 import java.io.OutputStreamWriter;
@@ -58,20 +59,27 @@ public final class WalnutCli {
                         .addSubcommand(new CursorCommand.Set(terminal))
                         .addSubcommand(new CursorCommand.Rm(terminal)))
                 .addSubcommand(new CommandLine(new ClusterCommand()).addSubcommand(new ClusterCommand.Status(terminal)))
+                .addSubcommand(ExplainCommand.withVerbs(terminal))
+                .addSubcommand(ContextCommand.withVerbs(terminal))
                 .addSubcommand(new CommandLine(new BenchCommand())
                         .addSubcommand(new BenchCommand.Append(terminal))
-                        .addSubcommand(new BenchCommand.Read(terminal)));
+                        .addSubcommand(new BenchCommand.Read(terminal))
+                        .addSubcommand(new BenchCommand.E2e(terminal)));
         for (Object verb : verbs) {
             walnut.addSubcommand(verb);
         }
         walnut.addSubcommand(new AutoComplete.GenerateCompletion());
         setVersion(walnut);
+        Examples.addTo(walnut);
         walnut.setCaseInsensitiveEnumValuesAllowed(true);
         UsageErrors.install(walnut);
-        CheckedOutput output = terminal.checkedOutput();
+        Terminal.CheckedOutput output = terminal.checkedOutput();
         walnut.setOut(new PrintWriter(new OutputStreamWriter(output, StandardCharsets.UTF_8), true));
         walnut.setExecutionStrategy(parsed -> {
-            GlobalOptions.inherit(parsed);
+            if (parsed.asCommandLineList().stream()
+                    .noneMatch(level -> level.isUsageHelpRequested() || level.isVersionHelpRequested())) {
+                GlobalOptions.inherit(parsed, terminal.contexts());
+            }
             ClientOptions client = GlobalOptions.ofVerb(parsed);
             if (client != null && !client.debug) {
                 // The call fails with the same reason, and that is printed.

@@ -1,8 +1,10 @@
 package io.walnut.client;
 
+import io.walnut.protocol.v1.DiskUse;
 import io.walnut.protocol.v1.StatusResponse;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * The state of a cluster as one of its nodes sees it, and the state of that node.
@@ -18,6 +20,7 @@ import java.util.List;
  * @param storageSlow the node's disk hangs, or is much slower than those of the other nodes
  * @param notReady why the node should not be sent work at the moment; empty when it is ready
  * @param stateVersion latest version of the state of logs that the node supports
+ * @param disk the use of the node's disk; empty if the node has not measured it yet, or is of an older version
  */
 public record ClusterStatus(
         String clusterId,
@@ -37,7 +40,8 @@ public record ClusterStatus(
         List<Member> members,
         boolean storageSlow,
         String notReady,
-        int stateVersion) {
+        int stateVersion,
+        Optional<Disk> disk) {
 
     public ClusterStatus {
         members = List.copyOf(members);
@@ -80,7 +84,8 @@ public record ClusterStatus(
                 members,
                 storageSlow,
                 notReady,
-                1);
+                1,
+                Optional.empty());
     }
 
     /** A node that is ready, with a disk that keeps up. */
@@ -127,6 +132,19 @@ public record ClusterStatus(
      */
     public record Member(String id, String clientAddress, String peerAddress, String role, long matchIndex) {}
 
+    /**
+     * The use of a node's disk, measured once a second.
+     *
+     * @param walBytes size of the segment files
+     * @param unneededBytes the part of them before the oldest record of any log, which later snapshots release
+     * @param oldestLog the log with the oldest record, which keeps that segment and all later ones; empty if no log has records
+     */
+    public record Disk(long walBytes, long unneededBytes, long freeBytes, String oldestLog) {
+        static Disk of(DiskUse disk) {
+            return new Disk(disk.getWalBytes(), disk.getUnneededBytes(), disk.getFreeBytes(), disk.getOldestLog());
+        }
+    }
+
     static ClusterStatus of(StatusResponse status) {
         return new ClusterStatus(
                 status.getClusterId(),
@@ -149,6 +167,7 @@ public record ClusterStatus(
                         .toList(),
                 status.getStorageSlow(),
                 status.getNotReady(),
-                Math.max(1, status.getStateVersion()));
+                Math.max(1, status.getStateVersion()),
+                status.hasDisk() ? Optional.of(Disk.of(status.getDisk())) : Optional.empty());
     }
 }

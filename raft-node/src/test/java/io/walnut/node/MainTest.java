@@ -46,6 +46,31 @@ class MainTest {
                         DynamicTest.dynamicTest(line, () -> Main.commandLine().parseArgs(line.split(" +"))));
     }
 
+    @TestFactory
+    Stream<DynamicTest> theHelpOfEveryVerbHasExamplesThatParse() {
+        List<List<String>> verbs = new ArrayList<>(List.of(List.of()));
+        verbs(Main.commandLine(), List.of(), verbs);
+        Pattern call = Pattern.compile("walnut ([^|&>\\n]+)");
+        CommandLine walnut = Main.commandLine();
+        return verbs.stream()
+                .map(verb -> DynamicTest.dynamicTest("walnut " + String.join(" ", verb), () -> {
+                    String help = run(verb, "--help");
+                    assertThat(help).as("add a line to examples.txt").contains("\nExamples:\n");
+                    assertThat(call.matcher(help.substring(help.indexOf("\nExamples:")))
+                                    .results())
+                            .isNotEmpty()
+                            .allSatisfy(example -> {
+                                assertThat(example.group(1)).startsWith(String.join(" ", verb));
+                                assertThat(walnut.parseArgs(
+                                                        example.group(1).strip().split(" +"))
+                                                .asCommandLineList()
+                                                .getLast()
+                                                .getSubcommands())
+                                        .isEmpty();
+                            });
+                }));
+    }
+
     private static void verbs(CommandLine command, List<String> path, List<List<String>> found) {
         command.getSubcommands().forEach((name, verb) -> {
             List<String> longer = Stream.concat(path.stream(), Stream.of(name)).toList();

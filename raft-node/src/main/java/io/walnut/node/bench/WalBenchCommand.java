@@ -2,8 +2,10 @@ package io.walnut.node.bench;
 
 import io.walnut.cli.ExitCode;
 import io.walnut.cli.PrintingCommand;
+import io.walnut.cli.bench.Plot;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.bench.Bench;
+import io.walnut.wal.bench.RowResult;
 import io.walnut.wal.bench.Subject;
 import io.walnut.wal.bench.WalSubject;
 import io.walnut.wal.io.Backend;
@@ -124,7 +126,8 @@ public final class WalBenchCommand implements Callable<Integer>, PrintingCommand
             Runtime.getRuntime().addShutdownHook(interrupt);
             bench.run(rows);
             if (drawing != null) {
-                drawing.draw(printer.results());
+                drawing.draw(
+                        printer.results().stream().map(WalBenchCommand::series).toList());
             }
         } finally {
             out.flush();
@@ -184,5 +187,15 @@ public final class WalBenchCommand implements Callable<Integer>, PrintingCommand
             throw new ParameterException(
                     spec.commandLine(), option + " has '" + value + "'; expected some of " + String.join(",", known));
         }
+    }
+
+    private static Plot.Series series(RowResult result) {
+        return new Plot.Series(
+                result.row() + "  " + result.workload(),
+                result.backend(),
+                result.latencies(),
+                result.overTime().stream()
+                        .map(part -> new Plot.Interval(part.seconds(), part.p50(), part.p99(), part.max()))
+                        .toList());
     }
 }

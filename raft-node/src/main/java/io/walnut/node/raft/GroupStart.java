@@ -37,7 +37,7 @@ final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
 
     /** One thread per task, because a disk or name service that hangs can hold one for any time. */
-    private static final int TIMERS = 7;
+    private static final int TIMERS = 8;
 
     private static final Duration SECOND = Duration.ofSeconds(1);
 
@@ -92,6 +92,7 @@ final class GroupStart {
             EmptyVoters.watch(division, directory);
             every(timer, SECOND, node.snapshotTimer()::check);
             every(timer, SECOND, node::checkAlive);
+            every(timer, SECOND, stateMachine::measureWal);
             every(timer, SECOND.multipliedBy(2), node.addresses()::check);
             every(timer, DiskRoom.LOOK_EVERY, room::look);
             every(timer, MemberWatch.LOOK_EVERY, node.watch()::look);

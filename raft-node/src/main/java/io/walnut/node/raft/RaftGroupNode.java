@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.health.DiskRoom;
+import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.Applied;
@@ -225,6 +226,11 @@ public final class RaftGroupNode implements AutoCloseable {
     /** Why there is no space for further records on this member's disk, and what to do; empty if there is. */
     public Optional<String> storageFull() {
         return room.problem();
+    }
+
+    /** The size of the WAL about a second ago; empty right after the start. */
+    public Optional<WalSize> walSize() {
+        return stateMachine.walSize();
     }
 
     /** Bytes free on this member's disk. */

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.log.WalRaftLog;
@@ -69,6 +70,7 @@ public final class WalnutStateMachine extends BaseStateMachine {
     private final Damage damage;
     private final PromiseKeeper promises;
     private volatile @Nullable Wal wal;
+    private volatile @Nullable WalSize walSize;
     private volatile RaftServer.@Nullable Division stockLog;
 
     /** The configuration entry in force, serialized. Owned by the applying thread. */
@@ -246,6 +248,19 @@ public final class WalnutStateMachine extends BaseStateMachine {
     /** Deletes all snapshots except the latest. */
     void keepLatestSnapshot() throws IOException {
         snapshots.keepLatest();
+    }
+
+    /** Called by a timer, because it takes the lock of the WAL, and a status must be answered even while the disk hangs. */
+    void measureWal() {
+        Wal open = wal;
+        if (open != null) {
+            walSize = new WalSize(
+                    open.stats().bytesOnDisk(), open.bytesBelow(Math.min(applied.index(), state.neededLsn())));
+        }
+    }
+
+    Optional<WalSize> walSize() {
+        return Optional.ofNullable(walSize);
     }
 
     /** Returns the lowest LSN that the state needs. Thread-safe. */

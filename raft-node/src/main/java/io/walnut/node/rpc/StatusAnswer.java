@@ -4,6 +4,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftStatus;
+import io.walnut.protocol.v1.DiskUse;
 import io.walnut.protocol.v1.Member;
 import io.walnut.protocol.v1.StatusResponse;
 import io.walnut.wal.logs.LogIndex;
@@ -33,6 +34,12 @@ final class StatusAnswer {
                 .setStartedMs(startedMs)
                 .setStateVersion(LogIndex.VERSION);
         status.leader().ifPresent(response::setLeaderId);
+        group.walSize()
+                .ifPresent(size -> response.setDisk(DiskUse.newBuilder()
+                        .setWalBytes(size.bytes())
+                        .setUnneededBytes(size.unneededBytes())
+                        .setFreeBytes(group.freeDiskBytes())
+                        .setOldestLog(group.logs().pages().index().oldestLog().orElse(""))));
         for (PeerConfig peer : config.peers()) {
             response.addMembers(member(peer, config.nodeId(), status));
         }

@@ -1,4 +1,4 @@
-package io.walnut.cli;
+package io.walnut.cli.explain;
 
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * whatever address it came from: a node in a container advertises a name that only other containers can resolve, while the
  * published port that the user gave reaches it.
  */
-final class MemberSurvey {
+public final class MemberSurvey {
     private final Walnut walnut;
     private final Map<String, ClusterStatus> answersByAddress = new LinkedHashMap<>();
     private final Map<String, String> failuresByAddress = new HashMap<>();
@@ -31,19 +31,19 @@ final class MemberSurvey {
      *
      * @param endpoints as the user gave them, {@code host:port,host:port}
      */
-    static MemberSurvey of(Walnut walnut, String endpoints) {
+    public static MemberSurvey of(Walnut walnut, String endpoints) {
         MemberSurvey survey = new MemberSurvey(walnut);
         survey.ask(Stream.of(endpoints.split(",", -1)).map(String::strip).filter(endpoint -> !endpoint.isEmpty()));
         return survey;
     }
 
     /** Returns the answer of the first node that has answered. */
-    Optional<ClusterStatus> anyAnswer() {
+    public Optional<ClusterStatus> anyAnswer() {
         return answersByAddress.values().stream().findFirst();
     }
 
     /** Asks the members that have not answered yet, at the addresses that they advertise. */
-    void askMembersOf(ClusterStatus cluster) {
+    public void askMembersOf(ClusterStatus cluster) {
         clusterId = cluster.clusterId();
         ask(cluster.members().stream()
                 .filter(member -> answerOf(member) == null)
@@ -68,8 +68,7 @@ final class MemberSurvey {
     }
 
     /** What the member says of itself; null when it answered at none of the addresses. */
-    @Nullable
-    ClusterStatus answerOf(ClusterStatus.Member member) {
+    public @Nullable ClusterStatus answerOf(ClusterStatus.Member member) {
         return answersByAddress.values().stream()
                 .filter(answer -> answer.nodeId().equals(member.id())
                         && answer.clusterId().equals(clusterId))
@@ -78,7 +77,7 @@ final class MemberSurvey {
     }
 
     /** Why the member did not answer at the address that it advertises. */
-    String failureOf(ClusterStatus.Member member) {
+    public String failureOf(ClusterStatus.Member member) {
         ClusterStatus other = answersByAddress.get(member.clientAddress());
         return other == null
                 ? failuresByAddress.getOrDefault(member.clientAddress(), "not asked")

@@ -1,6 +1,5 @@
-package io.walnut.node.bench;
+package io.walnut.cli.bench;
 
-import io.walnut.wal.bench.RowResult;
 import java.awt.Color;
 import java.awt.Graphics2D;
 import java.awt.RenderingHints;
@@ -28,9 +27,9 @@ import picocli.CommandLine.ParameterException;
 
 /**
  * Draws the latencies of all workloads into one image. Each workload has two charts side by side: latency by percentile, with one
- * line for each implementation, and latency over time, with lines for the median, the 99th percentile and the maximum of each.
+ * line for each series, and latency over time, with lines for the median, the 99th percentile and the maximum of each.
  */
-final class Plot {
+public final class Plot {
     private static final int CHART_WIDTH = 760;
     private static final int CHART_HEIGHT = 380;
     /**
@@ -41,12 +40,18 @@ final class Plot {
 
     private final Path file;
 
+    /** Latencies in nanoseconds. The series of one workload share its charts. */
+    public record Series(String workload, String name, Histogram latencies, List<Interval> overTime) {}
+
+    /** Latencies in microseconds, of the part of a measurement that ends after so many seconds. */
+    public record Interval(double seconds, double p50, double p99, double max) {}
+
     private Plot(Path file) {
         this.file = file;
     }
 
     /** Checks that the file can be written and drawn, before anything is measured. */
-    static Plot into(Path file, CommandLine command) {
+    public static Plot into(Path file, CommandLine command) {
         String name = String.valueOf(file.getFileName()).toLowerCase(Locale.ROOT);
         if (!name.endsWith(".png")) {
             throw new ParameterException(command, "--plot is " + file + "; expected a name that ends in .png");
@@ -77,12 +82,12 @@ final class Plot {
         }
     }
 
-    void draw(List<RowResult> results) throws IOException {
-        Map<String, List<RowResult>> workloads = new LinkedHashMap<>();
-        for (RowResult result : results) {
+    public void draw(List<Series> results) throws IOException {
+        Map<String, List<Series>> workloads = new LinkedHashMap<>();
+        for (Series result : results) {
             if (result.latencies().getTotalCount() > 0) {
                 workloads
-                        .computeIfAbsent(result.row() + "  " + result.workload(), title -> new ArrayList<>())
+                        .computeIfAbsent(result.workload(), title -> new ArrayList<>())
                         .add(result);
             }
         }
@@ -101,8 +106,8 @@ final class Plot {
         }
     }
 
-    private static void paint(Map<String, List<RowResult>> workloads, Graphics2D graphics) {
-        for (Map.Entry<String, List<RowResult>> workload : workloads.entrySet()) {
+    private static void paint(Map<String, List<Series>> workloads, Graphics2D graphics) {
+        for (Map.Entry<String, List<Series>> workload : workloads.entrySet()) {
             byPercentile(workload.getKey(), workload.getValue()).paint(graphics, CHART_WIDTH, CHART_HEIGHT);
             graphics.translate(CHART_WIDTH, 0);
             overTime(workload.getKey(), workload.getValue()).paint(graphics, CHART_WIDTH, CHART_HEIGHT);
@@ -140,11 +145,11 @@ final class Plot {
         return chart;
     }
 
-    private static XYChart byPercentile(String title, List<RowResult> results) {
+    private static XYChart byPercentile(String title, List<Series> results) {
         XYChart chart = chart(title, "percentile");
         chart.getStyler().setXAxisLogarithmic(true).setXAxisMin(1.0).setXAxisMax(PERCENTILE_AXIS_END);
         chart.setCustomXAxisTickLabelsFormatter(Plot::percentile);
-        for (RowResult result : results) {
+        for (Series result : results) {
             List<Double> parts = new ArrayList<>();
             List<Double> micros = new ArrayList<>();
             Histogram latencies = result.latencies();
@@ -155,7 +160,7 @@ final class Plot {
             }
             parts.add(last);
             micros.add(positive(latencies.getMaxValue() / 1e3));
-            line(chart, result.backend(), parts, micros);
+            line(chart, result.name(), parts, micros);
         }
         return withDecades(chart);
     }
@@ -164,19 +169,19 @@ final class Plot {
         return String.format(Locale.ROOT, "%.5f", 100 - 100 / part).replaceAll("\\.?0+$", "") + "%";
     }
 
-    private static XYChart overTime(String title, List<RowResult> results) {
+    private static XYChart overTime(String title, List<Series> results) {
         XYChart chart = chart(title, "seconds measured");
-        for (RowResult result : results) {
-            List<RowResult.Interval> all = result.overTime();
-            List<Double> seconds = all.stream().map(RowResult.Interval::seconds).toList();
-            line(chart, result.backend() + " p50", seconds, micros(all, RowResult.Interval::p50));
-            line(chart, result.backend() + " p99", seconds, micros(all, RowResult.Interval::p99));
-            line(chart, result.backend() + " max", seconds, micros(all, RowResult.Interval::max));
+        for (Series result : results) {
+            List<Interval> all = result.overTime();
+            List<Double> seconds = all.stream().map(Interval::seconds).toList();
+            line(chart, result.name() + " p50", seconds, micros(all, Interval::p50));
+            line(chart, result.name() + " p99", seconds, micros(all, Interval::p99));
+            line(chart, result.name() + " max", seconds, micros(all, Interval::max));
         }
         return withDecades(chart);
     }
 
-    private static List<Double> micros(List<RowResult.Interval> all, ToDoubleFunction<RowResult.Interval> of) {
+    private static List<Double> micros(List<Interval> all, ToDoubleFunction<Interval> of) {
         return all.stream().map(part -> positive(of.applyAsDouble(part))).toList();
     }
 

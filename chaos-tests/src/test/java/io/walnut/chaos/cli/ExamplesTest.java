@@ -1,0 +1,27 @@
+package io.walnut.chaos.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.cli.WalnutCli;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+
+/** {@code MainTest} checks the examples of all other commands, but cannot see these. */
+class ExamplesTest {
+    @Test
+    void theHelpOfEveryVerbHasExamplesThatParse() {
+        CommandLine chaos = new CommandLine(new ChaosCommand());
+        CommandLine walnut = WalnutCli.commandLine(chaos);
+        assertThat(chaos.getSubcommands().values())
+                .isNotEmpty()
+                .allSatisfy(verb -> assertThat(verb.getUsageMessage()
+                                .lines()
+                                .dropWhile(line -> !line.equals("Examples:"))
+                                .skip(1))
+                        .isNotEmpty()
+                        .allSatisfy(example -> assertThat(walnut.parseArgs(
+                                                example.replace("  walnut ", "").split(" +"))
+                                        .asCommandLineList())
+                                .endsWith(verb)));
+    }
+}

@@ -1,0 +1,204 @@
+package io.walnut.cli;
+
+import io.walnut.cli.explain.Answer;
+import io.walnut.cli.explain.ClusterView;
+import io.walnut.cli.explain.MemberSurvey;
+import io.walnut.cli.explain.Questions;
+import io.walnut.client.ClusterStatus;
+import io.walnut.client.Walnut;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut explain ...}. */
+@Command(
+        name = "explain",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Answer a question about the cluster from the status of its members.")
+final class ExplainCommand implements Runnable {
+    private static final Duration BETWEEN_VIEWS = Duration.ofSeconds(1);
+
+    @Spec
+    CommandSpec spec;
+
+    static CommandLine withVerbs(Terminal terminal) {
+        return new CommandLine(new ExplainCommand())
+                .addSubcommand(new WhyNotLeader(terminal))
+                .addSubcommand(new WhyLagging(terminal))
+                .addSubcommand(new CanStop(terminal))
+                .addSubcommand(new Disk(terminal));
+    }
+
+    @Override
+    public void run() {
+        throw UsageErrors.verbMissing(spec);
+    }
+
+    abstract static class Question implements Callable<Integer>, PrintingCommand {
+        private final Terminal terminal;
+
+        @Mixin
+        ClientOptions client;
+
+        @Spec
+        CommandSpec spec;
+
+        /** The output as JSON. */
+        final Map<String, Object> fields = new TreeMap<>();
+
+        Question(Terminal terminal) {
+            this.terminal = terminal;
+        }
+
+        abstract Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception;
+
+        @Override
+        public Integer call() throws Exception {
+            Answer answer;
+            try (Walnut asking = client.connectForSurvey(terminal)) {
+                MemberSurvey survey = MemberSurvey.of(asking, client.endpoints);
+                if (survey.anyAnswer().isEmpty()) {
+                    ClusterStatus unused = client.awaitStatus(terminal);
+                    survey = MemberSurvey.of(asking, client.endpoints);
+                }
+                ClusterStatus seen = survey.anyAnswer().orElseGet(asking::status);
+                answer = answer(ClusterView.of(survey, seen), () -> {
+                    Thread.sleep(BETWEEN_VIEWS.toMillis());
+                    return ClusterView.of(MemberSurvey.of(asking, client.endpoints), seen);
+                });
+            }
+            if (client.output == Output.TABLE) {
+                terminal.print(answer.summary());
+                for (String reason : answer.reasons()) {
+                    terminal.print("  - " + reason);
+                }
+            } else {
+                fields.putAll(Map.of("ok", answer.ok(), "answer", answer.summary(), "reasons", answer.reasons()));
+                terminal.print(Output.json(fields));
+            }
+            terminal.flush();
+            return answer.ok() ? ExitCode.OK : ExitCode.NOT_OK;
+        }
+
+        void requireMembers(ClusterView cluster, List<String> nodes) {
+            for (String node : nodes) {
+                if (!cluster.ids().contains(node)) {
+                    throw new ParameterException(
+                            spec.commandLine(),
+                            "the cluster has no member '" + node + "'; expected one of "
+                                    + String.join(", ", cluster.ids()));
+                }
+            }
+        }
+    }
+
+    @Command(
+            name = "why-not-leader",
+            mixinStandardHelpOptions = true,
+            description = {"Say why a member does not lead, or why none does.", "Exit code 0: it leads; 8: it does not."
+            })
+    static final class WhyNotLeader extends Question {
+        @Parameters(arity = "0..1", paramLabel = "NODE", description = "Id of a member (default: any).")
+        Optional<String> node;
+
+        WhyNotLeader(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+            if (node.isEmpty()) {
+                return Questions.whyNoLeader(first);
+            }
+            requireMembers(first, List.of(node.get()));
+            return Questions.whyNotLeader(first, later.call(), node.get());
+        }
+    }
+
+    @Command(
+            name = "why-lagging",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Say which members are more than a second behind, and why.",
+                "Exit code 0: none is; 8: one is, or there is no leader."
+            })
+    static final class WhyLagging extends Question {
+        @Parameters(arity = "0..*", paramLabel = "NODE", description = "Ids of members (default: all).")
+        List<String> nodes = new ArrayList<>();
+
+        WhyLagging(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+            requireMembers(first, nodes);
+            return Questions.whyLagging(first, later.call(), nodes.isEmpty() ? first.ids() : nodes);
+        }
+    }
+
+    @Command(
+            name = "can-stop",
+            mixinStandardHelpOptions = true,
+            description = {"Say whether a healthy majority remains without these members.", "Exit code 0: yes; 8: no."})
+    static final class CanStop extends Question {
+        @Parameters(arity = "1..*", paramLabel = "NODE", description = "Ids of the members to stop.")
+        List<String> nodes = new ArrayList<>();
+
+        CanStop(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+            requireMembers(first, nodes);
+            return Questions.canStop(first, later.call(), nodes);
+        }
+    }
+
+    @Command(
+            name = "disk",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Say how full the disks are, and which log keeps the oldest segment.",
+                "Exit code 8: a disk is full, slow or damaged, or a member does not answer."
+            })
+    static final class Disk extends Question {
+
+        Disk(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        Answer answer(ClusterView first, Callable<ClusterView> later) {
+            Map<String, Object> disks = new TreeMap<>();
+            first.answers()
+                    .forEach((id, member) -> member.disk()
+                            .ifPresent(disk -> disks.put(
+                                    id,
+                                    new TreeMap<>(Map.of(
+                                            "wal_bytes",
+                                            disk.walBytes(),
+                                            "unneeded_bytes",
+                                            disk.unneededBytes(),
+                                            "free_bytes",
+                                            disk.freeBytes(),
+                                            "oldest_log",
+                                            disk.oldestLog())))));
+            fields.put("disks", disks);
+            return Questions.disk(first);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+package io.walnut.cli.explain;
+
+import io.walnut.client.ClusterStatus;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * What the members of a cluster said about themselves at about the same time. Each member is in one of the two maps.
+ *
+ * @param answers by node id
+ * @param silent why a member did not answer, by node id
+ */
+public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String> silent) {
+    /** Asks all members of the cluster that {@code seen} describes. */
+    public static ClusterView of(MemberSurvey survey, ClusterStatus seen) {
+        survey.askMembersOf(seen);
+        ClusterView view = new ClusterView(new TreeMap<>(), new TreeMap<>());
+        for (ClusterStatus.Member member : seen.members()) {
+            ClusterStatus answer = survey.answerOf(member);
+            if (answer == null) {
+                view.silent.put(member.id(), survey.failureOf(member));
+            } else {
+                view.answers.put(member.id(), answer);
+            }
+        }
+        return view;
+    }
+
+    public List<String> ids() {
+        return Stream.concat(answers.keySet().stream(), silent.keySet().stream())
+                .sorted()
+                .toList();
+    }
+
+    int majority() {
+        return ids().size() / 2 + 1;
+    }
+
+    /** Returns the leader, unless a member knows a later term: a deposed leader may not have noticed yet. */
+    Optional<ClusterStatus> leader() {
+        long term =
+                answers.values().stream().mapToLong(ClusterStatus::term).max().orElse(0);
+        return answers.values().stream()
+                .filter(member -> member.role().equals("leader") && member.term() == term)
+                .findFirst();
+    }
+
+    long committed() {
+        return answers.values().stream()
+                .mapToLong(ClusterStatus::commitIndex)
+                .max()
+                .orElse(0);
+    }
+
+    /** Returns everything that is wrong with a member. */
+    List<String> troubles(String id) {
+        List<String> troubles = diskTroubles(id);
+        ClusterStatus member = answers.get(id);
+        if (member != null && !member.notReady().isEmpty()) {
+            troubles.add(id + " is not ready: " + member.notReady());
+        }
+        return troubles;
+    }
+
+    List<String> diskTroubles(String id) {
+        List<String> troubles = new ArrayList<>();
+        ClusterStatus member = answers.get(id);
+        if (member == null) {
+            troubles.add(id + " does not answer (" + silent.get(id) + ")");
+            return troubles;
+        }
+        if (member.storageFull()) {
+            troubles.add(id + " has a full disk; add room, or trim or remove logs");
+        }
+        if (member.storageSlow()) {
+            troubles.add(id + " has a disk that hangs or is much slower than the others; check the device");
+        }
+        if (member.damagedPlaces() > 0) {
+            troubles.add(id + " has read damaged bytes from its log; stop it and run 'walnut wal verify'");
+        }
+        return troubles;
+    }
+}

@@ -1,0 +1,85 @@
+package io.walnut.cli.explain;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.client.ClusterStatus;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class QuestionsTest {
+    /** A member whose log begins at index 100. */
+    private static ClusterStatus member(String id, String leader, long term, long durable, long applied, boolean full) {
+        return new ClusterStatus(
+                "c",
+                id,
+                leader,
+                term,
+                id.equals(leader) ? "leader" : "follower",
+                applied,
+                applied,
+                100,
+                durable,
+                0,
+                full,
+                0,
+                "1",
+                Instant.EPOCH,
+                List.of());
+    }
+
+    private static ClusterView view(long committed, ClusterStatus third) {
+        return new ClusterView(
+                Map.of(
+                        "n1",
+                        member("n1", "n1", 1, committed, committed, false),
+                        "n2",
+                        member("n2", "n1", 1, committed, committed - 5, false),
+                        "n3",
+                        third),
+                Map.of());
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'',500,500,500,false,hears no leader",
+        "n1,500,1100,600,false,still applying",
+        "n1,500,500,500,true,its disk cannot take them",
+        "n1,50,50,50,false,needs a snapshot",
+        "n1,500,500,500,false,storing nothing",
+        "n1,500,900,900,false,catching up",
+        "n1,500,550,550,false,appended faster"
+    })
+    void lagIsTracedToItsCauseAndForbidsStoppingAnother(
+            String leader, long earlier, long durable, long applied, boolean full, String cause) {
+        ClusterView before = view(1000, member("n3", leader, 1, earlier, earlier, full));
+        ClusterView now = view(1100, member("n3", leader, 1, durable, applied, full));
+        Answer answer = Questions.whyLagging(before, now, now.ids());
+        assertThat(answer.summary()).isEqualTo("lagging: n3");
+        assertThat(answer.reasons()).last().asString().contains((1100 - applied) + " entries behind", cause);
+        assertThat(Questions.canStop(before, now, List.of("n2")).ok()).isFalse();
+        assertThat(Questions.canStop(before, now, List.of("n3")).ok()).isTrue();
+    }
+
+    @Test
+    void aMemberWithAFullDiskNeitherLeadsNorCounts() {
+        ClusterView before = view(900, member("n3", "n1", 1, 900, 900, true));
+        ClusterView now = view(1000, member("n3", "n1", 1, 1000, 1000, true));
+        assertThat(Questions.whyNotLeader(before, now, "n3").reasons())
+                .singleElement()
+                .asString()
+                .contains("full disk");
+        assertThat(Questions.canStop(before, now, List.of("n1")).ok()).isFalse();
+        assertThat(Questions.disk(now).summary()).isEqualTo("needs attention: n3");
+    }
+
+    @Test
+    void aLeaderOfAnEarlierTermIsNone() {
+        assertThat(Questions.whyNoLeader(view(1000, member("n3", "", 2, 1000, 1000, false)))
+                        .summary())
+                .contains("has not elected a leader");
+    }
+}
