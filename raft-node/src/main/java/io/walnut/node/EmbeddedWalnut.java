@@ -86,7 +86,6 @@ public final class EmbeddedWalnut {
         keys.put("node.data-dir", directory.toAbsolutePath().toString());
         keys.put("cluster.id", GroupKind.EMBEDDED_ID.toString());
         keys.put("cluster.peers", GroupKind.EMBEDDED_MEMBER + "=127.0.0.1:7421:7420"); // required, but never used
-        keys.putIfAbsent("raft.election-timeout", "100ms"); // there is no other leader to wait for
         return NodeConfig.load(null, Map.of(), keys);
     }
 

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -54,7 +55,12 @@ class MainTest {
         CommandLine walnut = Main.commandLine();
         return verbs.stream()
                 .map(verb -> DynamicTest.dynamicTest("walnut " + String.join(" ", verb), () -> {
-                    String help = run(verb, "--help");
+                    CommandLine command = walnut;
+                    for (String name : verb) {
+                        command =
+                                Objects.requireNonNull(command.getSubcommands().get(name));
+                    }
+                    String help = command.getUsageMessage();
                     assertThat(help).as("add a line to examples.txt").contains("\nExamples:\n");
                     assertThat(call.matcher(help.substring(help.indexOf("\nExamples:")))
                                     .results())

@@ -53,7 +53,8 @@ class PromoteTest {
     }
 
     private static Walnut open(Path directory) {
-        return EmbeddedWalnut.open(directory, Map.of("wal.segment-size", "16MiB"), Walnut.builder());
+        return EmbeddedWalnut.open(
+                directory, Map.of("wal.segment-size", "16MiB", "raft.election-timeout", "100ms"), Walnut.builder());
     }
 
     /** Returns what the command has printed. */

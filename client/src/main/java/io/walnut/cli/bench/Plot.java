@@ -171,6 +171,7 @@ public final class Plot {
 
     private static XYChart overTime(String title, List<Series> results) {
         XYChart chart = chart(title, "seconds measured");
+        chart.getStyler().setXAxisMin(0.0).setXAxisDecimalPattern("#,##0.##");
         for (Series result : results) {
             List<Interval> all = result.overTime();
             List<Double> seconds = all.stream().map(Interval::seconds).toList();

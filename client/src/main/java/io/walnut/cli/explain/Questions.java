@@ -39,8 +39,7 @@ public final class Questions {
                         reasons);
             }
             if (member.walDurableLsn() == 0 && now.committed() > 0) {
-                reasons.add(member.nodeId()
-                        + " has an empty log, so its vote does not count; start the members that have data");
+                reasons.add(member.nodeId() + " has an empty log; start the members that have data");
             }
         }
         reasons.add("an election takes a few seconds; if this lasts, check that the members reach each other at "
