@@ -55,6 +55,9 @@ final class AdminCalls {
                 .setIfAbsent(ifAbsent)
                 .setSettings(settings.protocol())
                 .build();
+        if (!settings.equals(LogSettings.KEEP_ALL)) {
+            request = request.toBuilder().clearName().setGuardedName(log).build();
+        }
         return LogInfo.of(
                 caller.call(LogServiceGrpc.getCreateLogMethod(), request).getLog());
     }
@@ -88,6 +91,9 @@ final class AdminCalls {
                 .setWithDetails(true)
                 .build();
         DescribeLogResponse answer = caller.call(LogServiceGrpc.getDescribeLogMethod(), request);
+        if (!answer.hasDetails()) {
+            throw Errors.oldNode();
+        }
         return LogDetails.of(answer.getLog(), answer.getDetails());
     }
 

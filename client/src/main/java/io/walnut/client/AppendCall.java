@@ -63,7 +63,14 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
     void send(AppendRequest request) {
         ClientCallStreamObserver<AppendRequest> open = requests;
         if (open != null) {
-            open.onNext(request);
+            boolean conditional = request.hasExpectedOffset() || request.getWriterEpoch() != 0;
+            open.onNext(
+                    conditional
+                            ? request.toBuilder()
+                                    .clearLog()
+                                    .setGuardedLog(request.getLog())
+                                    .build()
+                            : request);
         }
     }
 

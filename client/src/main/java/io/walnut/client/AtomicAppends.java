@@ -128,6 +128,19 @@ final class AtomicAppends {
     /** One log would do, unless it has been created anew since. */
     private boolean wereApplied(List<Attempts> attempts) {
         Deadline end = cluster.newDeadline();
-        return attempts.stream().anyMatch(each -> each.resolve(cluster, end) > 0);
+        WalnutException unknown = null;
+        for (Attempts each : attempts) {
+            try {
+                if (each.resolve(cluster, end) > 0) {
+                    return true;
+                }
+            } catch (WalnutException.LogNotFound | WalnutException.OutOfSequence e) {
+                unknown = e; // another log may know
+            }
+        }
+        if (unknown != null) {
+            throw unknown;
+        }
+        return false;
     }
 }

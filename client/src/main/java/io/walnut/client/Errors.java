@@ -64,6 +64,9 @@ final class Errors {
 
     /** Converts the error of a node. If the client does not know its code, the flags in the error decide. */
     static WalnutException of(ErrorDetail detail) {
+        if (detail.getMessage().startsWith("log name is empty")) {
+            return oldNode(); // the only empty names that this client sends are those of guarded requests
+        }
         Row row = TABLE.get(detail.getCode());
         if (row == null) {
             return build(
@@ -316,5 +319,9 @@ final class Errors {
             return "less than 1 ms";
         }
         return millis % 1000 == 0 ? millis / 1000 + " s" : millis + " ms";
+    }
+
+    static WalnutException oldNode() {
+        return unavailable("the node runs a version that does not support this; upgrade all nodes", null);
     }
 }

@@ -12,8 +12,6 @@ import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
 import io.walnut.protocol.v1.TailRequest;
 import java.time.Duration;
-import java.util.HashSet;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,10 +35,7 @@ final class RecordFetcher {
     /** False if the reader is pinned, or content with less. Becomes true if a node does not know {@link Freshness}. */
     private boolean linearizable;
 
-    /** The nodes on whose disks the batch at {@code damagedOffset} is damaged. */
-    private final Set<String> damagedAt = new HashSet<>();
-
-    private long damagedOffset = -1;
+    private final DamageReports damage = new DamageReports();
 
     /** True once there is nothing more to ask for: the log being tailed is sealed, or a node has completed the read. */
     private boolean ended;
@@ -197,6 +192,8 @@ final class RecordFetcher {
     private MessageStream<?, ReadResponse> open() {
         if (pinned != null) {
             endpoint = pinned;
+        } else if (retryUntil != null && damage.isAt(received.next())) {
+            endpoint = cluster.router().after(endpoint); // appends keep leading the router back to the leader
         } else if (endpoint.isEmpty() || retryUntil != null) {
             endpoint = cluster.router().target();
         }
@@ -314,18 +311,9 @@ final class RecordFetcher {
             received.skip(Gap.Kind.TRIMMED, detail.getStartOffset());
             return true;
         }
-        if (!detail.hasDamage()) {
+        if (!detail.hasDamage() || !damage.isLostWith(received.next(), detail.getDamage())) {
             return false;
         }
-        if (damagedOffset != received.next()) {
-            damagedOffset = received.next();
-            damagedAt.clear();
-        }
-        damagedAt.add(detail.getDamage().getNodeId());
-        if (damagedAt.size() < detail.getDamage().getMembers()) {
-            return false;
-        }
-        damagedAt.clear();
         retryUntil = null;
         if (!options.skipped.contains(Gap.Kind.LOST)) {
             hangUp();

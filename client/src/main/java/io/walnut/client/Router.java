@@ -57,6 +57,11 @@ final class Router {
         return endpoints.get(next);
     }
 
+    /** Returns the known node that follows this one, whichever node other calls go to. */
+    synchronized String after(String endpoint) {
+        return endpoints.get((endpoints.indexOf(endpoint) + 1) % endpoints.size());
+    }
+
     /** Notes that the node has served a call, so that the next calls go there too. */
     void leads(String endpoint) {
         if (setLeader(endpoint)) {

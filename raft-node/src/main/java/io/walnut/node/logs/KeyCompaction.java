@@ -47,6 +47,10 @@ final class KeyCompaction {
     private long keyBytes;
     private OffsetRanges.Builder dead = new OffsetRanges.Builder();
     private long expiresMs;
+
+    /** Whether there are records that the codec does not understand. They stay, and so does whatever may hide them. */
+    private boolean unknownKeys;
+
     private Compaction before = Compaction.NONE;
 
     /** @param apply returns when the command has been applied, or throws an exception */
@@ -56,8 +60,7 @@ final class KeyCompaction {
         this.bounds = bounds;
         this.logId = logId;
         this.nowMs = nowMs;
-        long keep = pages.index().policy(logId).keepDeletesMs();
-        this.keepDeletesMs = keep == 0 ? DEFAULT_KEEP_DELETES_MS : keep;
+        this.keepDeletesMs = pages.index().policy(logId).keepDeletesMs();
     }
 
     /** Compacts the log up to its present end. */
@@ -94,11 +97,14 @@ final class KeyCompaction {
     private boolean judge(long offset, BatchView record, long appendedMs) {
         long endsMs = Compaction.NEVER;
         if (record.deletes()) {
-            endsMs = after(appendedMs, keepDeletesMs);
+            endsMs = after(appendedMs, keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
         } else if (record.timeToLiveMs() != BatchWriter.FOR_EVER) {
             endsMs = after(record.timeMs(appendedMs), record.timeToLiveMs());
         }
         ByteBuffer key = record.key();
+        if (unknownKeys && key != null) {
+            endsMs = Compaction.NEVER;
+        }
         if (endsMs <= nowMs || (key != null && newest.getOrDefault(key, offset) > offset)) {
             if (dead.add(offset, offset + 1).size() == bounds.ranges) {
                 submit();
@@ -115,7 +121,9 @@ final class KeyCompaction {
 
     private void submit() {
         apply.accept(new Command.Compact(
-                logId, new Compaction(dead.build(), before.cleanOffset(), before.timestampMs(), before.expiresMs())));
+                logId,
+                keepDeletesMs,
+                new Compaction(dead.build(), before.cleanOffset(), before.timestampMs(), before.expiresMs())));
         dead = new OffsetRanges.Builder();
     }
 
@@ -150,7 +158,7 @@ final class KeyCompaction {
                         }
                     }
                 } catch (MalformedRecordException e) {
-                    // Records that the codec does not understand stay, like records without a key.
+                    unknownKeys = true;
                 }
             }
             next = page.nextOffset();

@@ -77,7 +77,7 @@ final class Appends {
         List<Quotas.Use> uses = new ArrayList<>(requests.size());
         List<AppendItem> items = new ArrayList<>(requests.size());
         for (AppendRequest request : requests) {
-            LogInfo log = lookup.atLeader(request.getLog(), Command.ANY_LOG);
+            LogInfo log = lookup.atLeader(logOf(request), Command.ANY_LOG);
             uses.add(new Quotas.Use(
                     log, logs.policy(log.id()), request.getBatch().getRecords().size()));
         }
@@ -113,6 +113,10 @@ final class Appends {
                 BatchCompression.compress(bytes.asReadOnlyByteBuffer(), policy.codec()),
                 condition(request),
                 request.getWriterEpoch());
+    }
+
+    static String logOf(AppendRequest request) {
+        return request.getLog().isEmpty() ? request.getGuardedLog() : request.getLog();
     }
 
     void count(AppendRequest appended) {

@@ -25,12 +25,13 @@ final class BoundedWait {
                 "no majority answered in time; the change may have been applied, or may be applied later");
     }
 
-    /** Waits for a compaction, which continues after a timeout. */
+    /** Waits for a compaction for as long as the client does, up to an hour. It continues after a timeout. */
     void forCompaction(CompletableFuture<?> compaction) throws RequestException, ExecutionException {
-        Object _ = await(
-                compaction,
-                ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN,
-                "the compaction has not ended yet, and continues; the details of the log show its progress");
+        Object _ = new BoundedWait(Duration.ofHours(1))
+                .await(
+                        compaction,
+                        ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN,
+                        "the compaction has not ended yet, and continues; the details of the log show its progress");
     }
 
     /** Waits for a read barrier, which changes nothing. */

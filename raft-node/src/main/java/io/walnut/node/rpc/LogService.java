@@ -94,10 +94,11 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     @Override
     public void createLog(CreateLogRequest request, StreamObserver<CreateLogResponse> client) {
         answer(client, () -> {
-            RequestException.checkName(request.getName());
+            String name = request.getName().isEmpty() ? request.getGuardedName() : request.getName();
+            RequestException.checkName(name);
             var settings = Settings.changes(request.getSettings());
             logs.requireLeader();
-            NodeLogs.Created created = wait.forChange(logs.create(request.getName(), settings, request.getIfAbsent()));
+            NodeLogs.Created created = wait.forChange(logs.create(name, settings, request.getIfAbsent()));
             return CreateLogResponse.newBuilder()
                     .setLog(Outcomes.protocol(created.log()))
                     .setCreated(created.created())

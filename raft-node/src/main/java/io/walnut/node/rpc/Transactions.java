@@ -66,10 +66,10 @@ final class Transactions {
                 throw RequestException.invalid("some appends have a producer and others have none; a retry would append"
                         + " the latter again");
             }
-            RequestException.checkName(append.getLog());
-            if (!names.add(append.getLog())) {
+            RequestException.checkName(Appends.logOf(append));
+            if (!names.add(Appends.logOf(append))) {
                 throw RequestException.invalid(
-                        "log '" + append.getLog() + "' occurs twice; put all its records into one batch");
+                        "log '" + Appends.logOf(append) + "' occurs twice; put all its records into one batch");
             }
             bytes += append.getBatch().getRecords().size() + Command.ITEM_OVERHEAD_BYTES + Command.CONDITION_BYTES;
         }

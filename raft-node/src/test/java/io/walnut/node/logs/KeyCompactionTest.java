@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.Command;
@@ -241,5 +242,26 @@ class KeyCompactionTest {
         log.append(List.of(keyed(1), keyed(2)), 0);
         log.commands.getLast().put(log.commands.getLast().limit() - 1, (byte) 'x');
         assertThatThrownBy(() -> log.read(1, 1_000, _ -> true)).hasMessageContaining("checksum of its writer");
+    }
+
+    @Test
+    void aDeleteStaysWhileItMayHideARecordThatCannotBeParsed() throws IOException {
+        Log log = new Log();
+        var group = UnknownFieldSet.Field.newBuilder()
+                .addGroup(UnknownFieldSet.getDefaultInstance())
+                .build();
+        log.append(
+                List.of(
+                        keyed(1),
+                        keyed(1).toBuilder()
+                                .setUnknownFields(UnknownFieldSet.newBuilder()
+                                        .addField(9, group)
+                                        .build())
+                                .build()),
+                0);
+        log.append(List.of(keyed(1).toBuilder().clearValue().setDelete(true).build()), 0);
+        log.now += KEEP_DELETES_MS;
+        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100), 1)).isTrue();
+        assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L);
     }
 }

@@ -200,8 +200,12 @@ public sealed interface Command {
         }
     }
 
-    /** Removes records from a log that is compacted by key. The creator of the command has read and chosen them. */
-    record Compact(long logId, Compaction compaction) implements Command {}
+    /**
+     * Removes records from a log that is compacted by key. The creator of the command has read and chosen them.
+     *
+     * @param keepDeletesMs the setting by which it has chosen; the command is rejected if that has changed since
+     */
+    record Compact(long logId, long keepDeletesMs, Compaction compaction) implements Command {}
 
     /** The only version of the encoding so far. */
     int VERSION = 1;

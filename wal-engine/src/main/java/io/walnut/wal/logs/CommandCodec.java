@@ -47,7 +47,8 @@ import java.util.TreeMap;
  *  open producer  | 1 | 14 | log id u64 | producer id u64 | epoch u32 | remove u8 |
  *  configure      | 1 | 15 | timestamp i64 | log id u64 | create u8 | changes u8 | (setting u8 | value i64) ... | name |
  *  expire         | 1 | 16 | timestamp i64 | logs u32 | log id u64 ... |
- *  compact        | 1 | 17 | log id u64 | ranges u32 | (from i64 | to i64) ... | clean offset i64 | timestamp i64 | expires i64 |
+ *  compact        | 1 | 17 | log id u64 | keep deletes ms i64 | ranges u32 | (from i64 | to i64) ...
+ *                          | clean offset i64 | timestamp i64 | expires i64 |
  *  resolve        | 1 | 18 | log id u64 | producer id u64 | epoch u32 | began at i64 |
  *                   |   +- kind u8
  *                   +- version u8
@@ -113,7 +114,7 @@ final class CommandCodec {
                 logIds.forEach(target::putLong);
                 yield target.flip();
             }
-            case Compact(long logId, Compaction compaction) -> compact(logId, compaction);
+            case Compact compact -> compact(compact);
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
             case Transaction transaction -> transaction(transaction);
             case ResolveProducer(long logId, long producerId, int epoch, long beganAt) ->
@@ -167,10 +168,13 @@ final class CommandCodec {
         });
     }
 
-    private static ByteBuffer compact(long logId, Compaction compaction) {
+    private static ByteBuffer compact(Compact compact) {
+        Compaction compaction = compact.compaction();
         OffsetRanges removed = compaction.removed();
-        ByteBuffer target =
-                allocate(17, 8 + 4 + 16 * removed.size() + 3 * 8).putLong(logId).putInt(removed.size());
+        ByteBuffer target = allocate(17, 8 + 8 + 4 + 16 * removed.size() + 3 * 8)
+                .putLong(compact.logId())
+                .putLong(compact.keepDeletesMs())
+                .putInt(removed.size());
         for (int i = 0; i < removed.size(); i++) {
             target.putLong(removed.from(i)).putLong(removed.to(i));
         }

@@ -100,7 +100,8 @@ final class CommandDecoder {
                 }
                 yield new Expire(first, logIds);
             }
-            case 17 -> new Compact(first, new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
+            case 17 ->
+                new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
             case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };

@@ -88,7 +88,7 @@ public final class LogIndex {
                 case Lease lease -> cursors.lease(lsn, lease);
                 case Configure configure -> configure(configure);
                 case Expire expire -> expire(expire);
-                case Compact(long logId, Compaction compaction) -> compact(logId, compaction);
+                case Compact compact -> compact(compact.logId(), compact);
             };
         } catch (MalformedException e) {
             return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
@@ -150,15 +150,15 @@ public final class LogIndex {
         return new Result.Appends(List.of());
     }
 
-    private Result compact(long logId, Compaction compaction) {
+    private Result compact(long logId, Compact compact) {
         LogState log = byId.get(logId);
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
         }
-        if (!log.policy().compactByKey()) {
-            return rejected(Reason.MALFORMED, "log '" + log.name() + "' is no longer compacted by key");
+        if (!log.policy().compactByKey() || log.policy().keepDeletesMs() != compact.keepDeletesMs()) {
+            return rejected(Reason.MALFORMED, "log '" + log.name() + "' was altered meanwhile; compact it again");
         }
-        log.compact(compaction);
+        log.compact(compact.compaction());
         needed.update(log);
         return done(log);
     }

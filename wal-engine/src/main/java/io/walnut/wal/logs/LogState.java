@@ -234,6 +234,10 @@ final class LogState extends BatchIndex {
             dropBefore(offset);
             if (extras != null) {
                 extras.compaction = extras.compaction.within(offset, endOffset());
+                long kept = extras.compaction.removed().skip(offset);
+                if (kept > offset && from(offset, 1).stream().anyMatch(first -> first.endOffset() <= kept)) {
+                    dropAll(extras.compaction.removed()); // a batch without records would keep the WAL
+                }
             }
         }
     }

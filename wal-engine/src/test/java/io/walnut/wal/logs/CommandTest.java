@@ -38,7 +38,7 @@ class CommandTest {
             new Command.Configure(5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L)),
             new Command.Expire(5, List.of(300L, 1L)),
             new Command.Compact(
-                    300, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
+                    300, 7, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
             new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
@@ -69,8 +69,10 @@ class CommandTest {
         assertThat(hex(new Command.Expire(5, List.of(300L, 1L))))
                 .isEqualTo("01100500000000000000020000002c010000000000000100000000000000");
         assertThat(hex(new Command.Compact(
-                        300, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6))))
-                .isEqualTo("01112c0100000000000001000000010000000000000003000000000000000400"
+                        300,
+                        7,
+                        new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6))))
+                .isEqualTo("01112c01000000000000" + "0700000000000000" + "01000000010000000000000003000000000000000400"
                         + "00000000000005000000000000000600000000000000");
     }
 

@@ -126,6 +126,7 @@ class LogIndexModelTest {
                 .forEach(from -> ranges.add(from, from + 1 + random.nextLong(random.nextBoolean() ? 3 : end / 2 + 1)));
         return new Command.Compact(
                 model.id(name),
+                0,
                 new Compaction(
                         ranges.build(),
                         end,

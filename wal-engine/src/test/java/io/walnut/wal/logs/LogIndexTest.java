@@ -400,7 +400,7 @@ class LogIndexTest {
         apply(new Command.OpenProducer(a.id(), 7, 0, false));
         apply(new Command.Lease(5000, a.id(), "r", "w", 1000, 0));
         apply(new Command.Compact(
-                a.id(), new Compaction(new OffsetRanges.Builder().add(0, 2).build(), 4, 5, 6)));
+                a.id(), 0, new Compaction(new OffsetRanges.Builder().add(0, 2).build(), 4, 5, 6)));
 
         String golden = "574c4f475303000000000000000200000000000013880000000101000161e8078827000406010301"
                 + "01038827030100000000000000070000000100020100000000020000000000000001000172000000"

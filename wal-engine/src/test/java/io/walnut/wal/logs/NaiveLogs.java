@@ -78,6 +78,8 @@ final class NaiveLogs {
         List<BatchLocation> from(long offset) {
             return batches.stream()
                     .filter(batch -> batch.endOffset() > Math.max(offset, start))
+                    .filter(batch ->
+                            removed.nextClearBit((int) Math.max(start, batch.baseOffset())) < batch.endOffset())
                     .toList();
         }
     }
@@ -158,7 +160,8 @@ final class NaiveLogs {
                 }
                 yield new Result.Appends(List.of());
             }
-            case Command.Compact(long id, Compaction compaction) -> compact(byId(id), compaction.removed());
+            case Command.Compact(long id, long keepDeletesMs, Compaction compaction) ->
+                compact(byId(id), keepDeletesMs, compaction.removed());
             case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->
                 open(id, producer, epoch, remove);
             case Command.ResolveProducer(long id, long producer, int epoch, long _) ->
@@ -178,16 +181,12 @@ final class NaiveLogs {
         });
     }
 
-    private static Result compact(@Nullable Log log, OffsetRanges ranges) {
-        if (log == null || !log.policy.compactByKey()) {
+    private static Result compact(@Nullable Log log, long keepDeletesMs, OffsetRanges ranges) {
+        if (log == null || !log.policy.compactByKey() || log.policy.keepDeletesMs() != keepDeletesMs) {
             return rejected(log == null ? Reason.LOG_NOT_FOUND : Reason.MALFORMED, null, 0);
         }
         for (int i = 0; i < ranges.size(); i++) {
             log.removed.set((int) Math.min(log.end, ranges.from(i)), (int) Math.min(log.end, ranges.to(i)));
-        }
-        if (ranges.size() > 0) {
-            log.batches.removeIf(batch ->
-                    log.removed.nextClearBit((int) Math.max(log.start, batch.baseOffset())) >= batch.endOffset());
         }
         return new Result.Done(log.info());
     }
