@@ -107,7 +107,7 @@ public final class Node implements AutoCloseable {
         try {
             EmbeddedWalnut.awaitReady(node::health, config.dataDir());
             return node.rpc.inProcessClient(client, node::close);
-        } catch (StartException | RuntimeException e) {
+        } catch (StartException | RuntimeException | Error e) {
             node.close();
             throw e;
         }
@@ -161,7 +161,7 @@ public final class Node implements AutoCloseable {
         } catch (IOException e) {
             closeAll(opened);
             throw new StartException("node " + config.nodeId() + " cannot start: " + e.getMessage(), e);
-        } catch (StartException | RuntimeException e) {
+        } catch (StartException | RuntimeException | Error e) {
             closeAll(opened);
             throw e;
         }
