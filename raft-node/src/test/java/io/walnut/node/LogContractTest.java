@@ -23,6 +23,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
@@ -144,6 +145,7 @@ class LogContractTest {
         }
 
         @Test
+        @Tag("slow")
         void retentionNeedsNoCall() throws InterruptedException {
             Log log = logWith("a", "b", "c");
             log.alter(LogSettings.UNCHANGED.withMaxRecords(1));
