@@ -18,10 +18,13 @@
 
   <modules>
     <module>client</module>
+    <module>client/bom</module>
+    <module>client/testcontainers</module>
     <module>wal-engine</module>
     <module>raft-node</module>
     <module>deploy</module>
     <module>chaos-tests</module>
+    <module>client/spring-boot-starter</module>
   </modules>
 
   <properties>
@@ -52,6 +55,7 @@
     <junit.version>5.14.1</junit.version>
     <lincheck.version>3.7</lincheck.version>
     <logback.version>1.5.21</logback.version>
+    <micrometer.version>1.18.0</micrometer.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <picocli.version>4.7.7</picocli.version>
@@ -60,6 +64,7 @@
     <protobuf.version>4.36.2</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
     <slf4j.version>2.0.17</slf4j.version>
+    <spring-boot.version>4.2.0</spring-boot.version>
     <testcontainers.version>2.0.5</testcontainers.version>
     <xchart.version>4.0.3</xchart.version>
 
@@ -328,6 +333,16 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-toolchains-plugin</artifactId>
           <version>3.2.0</version>
+          <executions>
+            <execution>
+              <goals>
+                <goal>select-jdk-toolchain</goal>
+              </goals>
+              <configuration>
+                <version>[25,26)</version>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -399,6 +414,9 @@
               <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
               <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
               <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
+              <!-- The compiler ends before the optimizing JIT compiler pays off. -->
+              <arg>-J-XX:TieredStopAtLevel=1</arg>
+              <arg>-J-XX:+UseSerialGC</arg>
             </compilerArgs>
             <annotationProcessorPaths>
               <path>
@@ -458,6 +476,9 @@
         <configuration>
           <doclint>none</doclint>
           <quiet>true</quiet>
+          <!-- The class path, although the jars have module names. -->
+          <legacyMode>true</legacyMode>
+          <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
           <excludePackageNames>${internal.packages}</excludePackageNames>
         </configuration>
         <executions>
@@ -473,13 +494,10 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
         <executions>
+          <!-- Off for this POM only, which is installed together with the client. -->
           <execution>
-            <goals>
-              <goal>select-jdk-toolchain</goal>
-            </goals>
-            <configuration>
-              <version>[25,26)</version>
-            </configuration>
+            <inherited>false</inherited>
+            <phase>none</phase>
           </execution>
         </executions>
       </plugin>
@@ -511,7 +529,7 @@
       <!-- The formatter parses Java 25 only where Maven itself runs on it; .ci/run sees to that. -->
       <id>format</id>
       <activation>
-        <jdk>[25,)</jdk>
+        <jdk>25</jdk>
       </activation>
       <properties>
         <!-- Where Maven runs on the right Java, no toolchain is chosen, and the one on the PATH may be another. -->

@@ -59,6 +59,12 @@
       <groupId>org.testcontainers</groupId>
       <artifactId>testcontainers</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.walnut</groupId>
+      <artifactId>walnut-testcontainers</artifactId>
+      <version>${project.version}</version>
+      <scope>test</scope>
+    </dependency>
     <!-- Plants bugs into JVMs under test. Under the LGPL: it must not come into what is given away. -->
     <dependency>
       <groupId>org.jboss.byteman</groupId>

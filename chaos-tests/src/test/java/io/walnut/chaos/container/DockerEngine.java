@@ -1,5 +1,7 @@
 package io.walnut.chaos.container;
 
+import static org.assertj.core.api.Assertions.fail;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,6 +9,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Assumptions;
 
 /** The Docker engine of this machine, by its command line, and the image built with it. */
 final class DockerEngine {
@@ -15,10 +18,30 @@ final class DockerEngine {
     private static final long ANSWER_SECONDS = 20;
     private static final long BUILD_SECONDS = 600;
 
+    private static boolean built;
+
     private DockerEngine() {}
 
+    /** Builds the image once. Without an engine it skips the test with a message, or fails it if {@code CI=true}. */
+    static synchronized void require() throws IOException, InterruptedException {
+        if (built) {
+            return;
+        }
+        Optional<String> missing = missing();
+        if (missing.isPresent()) {
+            String message = "THE CONTAINER TESTS CANNOT RUN: " + missing.get();
+            if ("true".equals(System.getenv("CI"))) {
+                fail(message);
+            }
+            System.err.println("\n*** " + message + "\n");
+            Assumptions.abort(message);
+        }
+        buildImage();
+        built = true;
+    }
+
     /** What is missing for a test with containers, or empty when nothing is. Must run before Testcontainers is touched. */
-    static Optional<String> missing() throws IOException, InterruptedException {
+    private static Optional<String> missing() throws IOException, InterruptedException {
         Result version;
         try {
             version = run(ANSWER_SECONDS, List.of("docker", "version", "--format", "{{.Server.APIVersion}}"));
@@ -40,7 +63,7 @@ final class DockerEngine {
     }
 
     /** Builds {@link #IMAGE} from the distribution that the build has just packed. */
-    static void buildImage() throws IOException, InterruptedException {
+    private static void buildImage() throws IOException, InterruptedException {
         Path script = deploy().resolve("docker/build-image.sh");
         Result build = run(BUILD_SECONDS, List.of(script.toString(), IMAGE));
         if (build.exitCode != 0) {

@@ -1,7 +1,6 @@
 package io.walnut.chaos.container;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.chaos.Await;
@@ -14,11 +13,9 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,16 +30,7 @@ class ThreeContainersTest {
 
     @BeforeAll
     static void needsADockerEngine() throws Exception {
-        Optional<String> missing = DockerEngine.missing();
-        if (missing.isPresent()) {
-            String message = "THE CONTAINER TESTS CANNOT RUN: " + missing.get();
-            if ("true".equals(System.getenv("CI"))) {
-                fail(message);
-            }
-            System.err.println("\n*** " + message + "\n");
-            Assumptions.abort(message);
-        }
-        DockerEngine.buildImage();
+        DockerEngine.require();
     }
 
     @Test

@@ -1,0 +1,57 @@
+package io.walnut.spring;
+
+import io.micrometer.core.instrument.MeterRegistry;
+import io.walnut.client.Walnut;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.autoconfigure.contributor.CompositeHealthContributorConfiguration;
+import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
+import org.springframework.boot.health.contributor.HealthContributor;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+
+/** Provides a {@link Walnut} bean. It connects in the background, so the application starts without a cluster. */
+@AutoConfiguration
+@EnableConfigurationProperties(WalnutProperties.class)
+public final class WalnutAutoConfiguration {
+    @Bean
+    @ConditionalOnMissingBean
+    Walnut walnut(WalnutProperties properties, ObjectProvider<WalnutCustomizer> customizers) {
+        Walnut.Builder builder = Walnut.builder()
+                .endpoints(String.join(",", properties.endpoints()))
+                .deadline(properties.deadline());
+        if (properties.clientId() != null) {
+            builder.clientId(properties.clientId());
+        }
+        customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+        return builder.build();
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(HealthContributor.class)
+    static class HealthConfiguration extends CompositeHealthContributorConfiguration<WalnutHealthIndicator, Walnut> {
+        HealthConfiguration(WalnutProperties properties) {
+            super(walnut -> new WalnutHealthIndicator(walnut, properties.healthTimeout()));
+        }
+
+        @Bean
+        @ConditionalOnEnabledHealthIndicator("walnut")
+        @ConditionalOnMissingBean(name = {"walnutHealthIndicator", "walnutHealthContributor"})
+        HealthContributor walnutHealthContributor(ConfigurableListableBeanFactory beans) {
+            return createContributor(beans, Walnut.class);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterRegistry.class)
+    static class MetricsConfiguration {
+        @Bean
+        WalnutCustomizer walnutMetrics(ObjectProvider<MeterRegistry> registries) {
+            return builder -> registries.ifUnique(registry -> builder.interceptor(new MetricsInterceptor(registry)));
+        }
+    }
+}
