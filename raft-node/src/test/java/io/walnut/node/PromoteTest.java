@@ -107,8 +107,10 @@ class PromoteTest {
             members.start(3, written(3), counting(votesAsked));
             Members.await(
                     "several elections",
-                    () -> votesAsked.get() >= 4 || members.health(2).ready());
+                    () -> votesAsked.get() >= 6 || members.health(2).ready());
             assertThat(members.health(2).reason()).contains("waits for the promoted records");
+            assertThat(walnut.status(members.endpoint(2)).term()).isZero();
+            assertThat(walnut.status(members.endpoint(3)).term()).isZero();
 
             members.start(1, written(1));
             members.awaitReady();
