@@ -108,6 +108,7 @@ class OrderServiceTest {
                         LocalCluster.create(directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3));
                 var threads = Executors.newCachedThreadPool()) {
             start(cluster, 2);
+            order(); // the logs exist from now on
             Callable<Boolean> customer = () -> {
                 while (ordering) {
                     order();
