@@ -45,7 +45,6 @@ final class LogState extends BatchIndex {
 
     /** The state that most idle logs do not have, in an object of its own to save memory. */
     private static final class Extras {
-
         final Cursors cursors = new Cursors();
         LogSettings settings = LogSettings.KEEP_ALL;
         LogPolicy policy = LogPolicy.NONE;
