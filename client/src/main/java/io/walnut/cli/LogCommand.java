@@ -3,6 +3,7 @@ package io.walnut.cli;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -117,7 +118,15 @@ final class LogCommand implements Runnable {
 
         @Override
         void run(Walnut walnut) throws IOException {
-            client.output.print(terminal, LogRows.row(walnut.details(log)));
+            LogInfo info = walnut.describe(log);
+            try {
+                client.output.print(terminal, LogRows.row(walnut.details(log)));
+            } catch (WalnutException.Unavailable e) {
+                if (walnut.status().stateVersion() > 1) {
+                    throw e;
+                }
+                print(info); // nodes of the first release have no details
+            }
         }
     }
 
