@@ -8,6 +8,7 @@ import java.time.Duration;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.SnapshotManagementRequest;
+import org.apache.ratis.protocol.exceptions.TimeoutIOException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
 import org.slf4j.Logger;
@@ -36,6 +37,18 @@ final class GroupSnapshots implements SnapshotTimer.Member {
 
     /** {@link RaftGroupNode#takeSnapshot}. */
     long take() throws IOException {
+        long begin = System.nanoTime();
+        try {
+            return request();
+        } catch (TimeoutIOException e) {
+            if (System.nanoTime() - begin >= TIMEOUT.toNanos()) {
+                throw e;
+            }
+            return request(); // in Ratis, the timer of an earlier request fails whichever one is pending
+        }
+    }
+
+    private long request() throws IOException {
         RaftClientReply reply = server.snapshotManagement(SnapshotManagementRequest.newCreate(
                 clientId,
                 server.getId(),
