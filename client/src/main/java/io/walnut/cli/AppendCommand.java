@@ -199,6 +199,15 @@ final class AppendCommand implements Callable<Integer> {
             throw e;
         }
         interrupt.disarm();
+        long earlier = appender.resumedAt();
+        if (skip[0] > 0) {
+            throw new RecordOptions.BadInputException("earlier runs of '" + resume.orElseThrow() + "' have appended "
+                    + earlier + " lines, but the input has only " + (earlier - skip[0])
+                    + "; give the same input, or another name to --resume");
+        }
+        if (earlier > 0 && client.output == Output.TABLE) {
+            terminal.print("skipped the input up to line " + earlier + ", which earlier runs have appended");
+        }
         return bytes;
     }
 

@@ -225,7 +225,7 @@ public final class BenchCommand implements Runnable {
                             outcome.seconds(),
                             null)
                     .fields(outcome.delivered().workload());
-            fields.put("max_us", latencies.getMaxValue() / 1_000);
+            fields.put("max_us", (latencies.getMaxValue() + 999) / 1_000);
             fields.put("ack_p99_us", outcome.acknowledged().latencies().getValueAtPercentile(99) / 1_000);
             fields.put("verified", outcome.verified());
             client.output.print(terminal, fields);

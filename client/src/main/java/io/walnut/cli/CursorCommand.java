@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NoSuchElementException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -125,6 +126,12 @@ final class CursorCommand implements Runnable {
 
         @Override
         void run(Walnut walnut) throws IOException {
+            if (walnut.cursor(log, cursor).isEmpty()) {
+                terminal.err()
+                        .println("walnut: log '" + log + "' has no cursor '" + cursor + "'; 'walnut cursor ls " + log
+                                + "' lists its cursors");
+                throw new QuietExitException(ExitCode.CONFLICT, new NoSuchElementException(cursor));
+            }
             walnut.removeCursor(log, cursor);
             Map<String, @Nullable Object> removed = new LinkedHashMap<>();
             removed.put("removed", cursor);

@@ -35,7 +35,7 @@ public final class ExitCode {
         if (failure instanceof QuietExitException quiet) {
             return quiet.exitCode();
         }
-        return FAILURE;
+        return failure instanceof RecordOptions.BadInputException ? USAGE : FAILURE;
     }
 
     private static int of(WalnutException failure) {

@@ -84,6 +84,17 @@ final class RecordOptions {
     @Nullable
     Long writerEpoch;
 
+    private long lines;
+
+    /** The input does not fit the options. */
+    static final class BadInputException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        BadInputException(String message) {
+            super(message);
+        }
+    }
+
     void check(boolean resumes) {
         if ((key.isPresent() ? 1 : 0) + (separator != null ? 1 : 0) + (delete ? 1 : 0) > 1) {
             throw new ParameterException(
@@ -137,21 +148,22 @@ final class RecordOptions {
                 return Record.of(key(line, at), Arrays.copyOfRange(line, at + mark.length, line.length));
             }
         }
-        throw new IOException(
-                "a line of " + line.length + " bytes has no '" + separator + "'; expected KEY" + separator + "VALUE");
+        throw new BadInputException(
+                "line " + lines + " has no '" + separator + "'; expected KEY" + separator + "VALUE");
     }
 
     /** A key must match those of other records, so what an editor adds to a file is not a part of it. */
     private static byte[] key(byte[] line, int end) throws IOException {
         String begin = new String(line, 0, Math.min(3, end), StandardCharsets.ISO_8859_1);
         if (begin.startsWith("\u00ff\u00fe") || begin.startsWith("\u00fe\u00ff")) {
-            throw new IOException("the input is UTF-16; expected keys in UTF-8: save it again in that encoding");
+            throw new BadInputException("the input is UTF-16; expected keys in UTF-8: save it again in that encoding");
         }
         return Arrays.copyOfRange(line, begin.equals("\u00ef\u00bb\u00bf") ? 3 : 0, end);
     }
 
-    /** Returns whether a line is left out: a blank one, where lines have keys. */
+    /** Counts a line, and returns whether it is left out: a blank one, where lines have keys. */
     boolean skips(byte[] source, int start, int length) {
+        lines++;
         return (delete || separator != null) && (length == 0 || (length == 1 && source[start] == '\r'));
     }
 
@@ -159,7 +171,7 @@ final class RecordOptions {
     long appendAtOnce(Walnut walnut, String log, InputStream in, Consumer<Appended> acknowledged) throws IOException {
         AppendCondition condition =
                 new AppendCondition(expect == null ? -1 : expect, writerEpoch == null ? 0 : writerEpoch);
-        List<Record> lines = new ArrayList<>();
+        List<Record> batch = new ArrayList<>();
         long[] taken = {0};
         long bytes = new Lines(in).forEach((source, start, length) -> {
             taken[0] += length + 2; // at least what its encoding adds
@@ -171,11 +183,11 @@ final class RecordOptions {
                                 + " bytes, which do not fit into one batch; append without --expect and --writer-epoch");
             }
             if (!skips(source, start, length)) {
-                lines.add(record(source, start, length));
+                batch.add(record(source, start, length));
             }
         });
-        if (!lines.isEmpty()) {
-            acknowledged.accept(walnut.append(log, condition, lines.toArray(Record[]::new)));
+        if (!batch.isEmpty()) {
+            acknowledged.accept(walnut.append(log, condition, batch.toArray(Record[]::new)));
         }
         return bytes;
     }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -92,7 +93,11 @@ final class LeasedLog {
     private void process(List<StoredRecord> records) throws Exception {
         if (!records.isEmpty()) {
             long next = records.get(records.size() - 1).offset() + 1;
-            commit(joined(handler.process(name(), records)), next);
+            commit(
+                    joined(Objects.requireNonNull(
+                            handler.process(name(), records),
+                            "the handler returned null; expected a list, which may be empty")),
+                    next);
         }
     }
 

@@ -61,6 +61,13 @@ public final class EmbeddedWalnut {
         return new IOException(
                 String.valueOf(refusal.getMessage())
                         .replace("node " + GroupKind.EMBEDDED_MEMBER + " cannot start: ", "")
+                        .replace(
+                                "another process (pid "
+                                        + ProcessHandle.current().pid() + "); stop that process",
+                                "this process; close the Walnut that has it open")
+                        .replace(
+                                "stop that process,",
+                                "if that is a node of a cluster, use Walnut.connect; otherwise stop that process,")
                         .replace("set node.data-dir to", "name"),
                 refusal);
     }

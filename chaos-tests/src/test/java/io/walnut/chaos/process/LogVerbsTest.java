@@ -94,6 +94,9 @@ class LogVerbsTest {
                         .asLong())
                 .isZero();
         assertThat(json(walnut("read", "import"))).hasSize(3);
+        walnut("append", "import", lines("1\n"), "--resume", "nightly")
+                .expect(2)
+                .says("appended 3 lines", "has only 1");
     }
 
     @Test
@@ -112,6 +115,7 @@ class LogVerbsTest {
                 .says("is at 1, expected 0");
         walnut("cursor", "set", "read", "billing", "9").expect(6).says("ends at 3");
         walnut("cursor", "rm", "read", "billing").expect(0);
+        walnut("cursor", "rm", "read", "billing").expect(6).says("has no cursor 'billing'");
         assertThat(json(walnut("cursor", "ls", "read"))).isEmpty();
 
         assertThat(json(walnut("find", "read", "1h")).get("offset").asLong()).isZero();
@@ -132,6 +136,9 @@ class LogVerbsTest {
                         "--ttl",
                         "1h")
                 .expect(0);
+        walnut("append", "prices", lines("\nfig"), "--key-separator", "=")
+                .expect(2)
+                .says("line 2 has no '='");
         String token = json(walnut("append", "prices", lines("pear\r\n"), "--delete"))
                 .get("token")
                 .asText();

@@ -182,6 +182,8 @@ class ReadsAndSettingsTest {
                     .isInstanceOf(WalnutException.Unavailable.class);
             assertThatThrownBy(() -> read(client, "fresh", at(follower).notOlderThan(Duration.ofMillis(500))))
                     .isInstanceOf(WalnutException.Unavailable.class);
+            assertThatThrownBy(() -> read(client, "fresh", at(cluster.leader()).after(second + 1_000_000)))
+                    .isInstanceOf(WalnutException.Unavailable.class);
         } finally {
             cluster.heal();
         }

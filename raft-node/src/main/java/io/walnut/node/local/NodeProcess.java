@@ -32,6 +32,7 @@ final class NodeProcess {
     /** The beginning of the line in which the program says why it ends. */
     private static final String REASON = "walnut: ";
 
+    private static final String MARK = "-Dwalnut.node=";
     private static final Pattern STACK_TRACE = Pattern.compile("\\s+(at |\\.\\.\\. )|Caused by: ");
     private static final Pattern COLLECTOR = Pattern.compile("-XX:\\+Use(Serial|Parallel|G1|Z|Shenandoah|Epsilon)GC");
 
@@ -142,8 +143,20 @@ final class NodeProcess {
         String mark = mark();
         return candidates()
                 .filter(NodeProcess::isAlive)
-                .filter(handle -> handle.info().commandLine().orElse("").contains(mark))
+                .filter(handle -> {
+                    String command = handle.info().commandLine().orElse("");
+                    return command.contains(mark) || (command.contains(MARK) && printsHere(handle));
+                })
                 .findFirst();
+    }
+
+    /** Recognises a node whose directory was moved while it ran: its output has moved along. That of a copy is another file. */
+    private boolean printsHere(ProcessHandle handle) {
+        try {
+            return Files.isSameFile(Path.of("/proc", Long.toString(handle.pid()), "fd", "1"), layout.outputFile());
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /**
@@ -180,7 +193,7 @@ final class NodeProcess {
         Path real = Files.exists(directory)
                 ? directory.toRealPath()
                 : directory.toAbsolutePath().normalize(); // deleted
-        return "-Dwalnut.node=" + real.resolve(ConfigFile.NAME);
+        return MARK + real.resolve(ConfigFile.NAME);
     }
 
     /** Returns whether a server uses the data of this node, even one that was started in another way. */

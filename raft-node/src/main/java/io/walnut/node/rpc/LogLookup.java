@@ -56,6 +56,14 @@ final class LogLookup {
         long limitMs = freshness.getMaxStalenessMs();
         if (Long.compareUnsigned(freshness.getToken(), Math.max(0, logs.appliedIndex())) > 0) {
             catchUp("has not reached token " + Long.toUnsignedString(freshness.getToken()));
+            if (Long.compareUnsigned(freshness.getToken(), logs.appliedIndex()) > 0) {
+                // Retryable, because the barrier can complete a moment before the index is published.
+                throw RequestException.of(
+                        ErrorCode.ERROR_CODE_UNAVAILABLE,
+                        "token " + Long.toUnsignedString(freshness.getToken())
+                                + " is ahead of this cluster, which is at " + logs.appliedIndex()
+                                + "; expected a token from one of its acknowledgements");
+            }
         } else if (limitMs > 0 && (last == null || last.ageMs() >= limitMs)) {
             catchUp("may be more than " + limitMs + " ms behind");
         }

@@ -85,6 +85,21 @@ class NodeProcessTest {
     }
 
     @Test
+    void aRunningNodeIsFoundInItsMovedDirectoryButNotInACopy() throws Exception {
+        create(layout(IDLE)).start(List.of(), Map.of());
+        Path moved = Files.move(directory.resolve("n1"), directory.resolve("moved"));
+        Path copy = Files.createDirectory(directory.resolve("copy"));
+        Files.copy(moved.resolve("pid"), copy.resolve("pid"));
+        Files.copy(moved.resolve("node.log"), copy.resolve("node.log"));
+
+        NodeProcess found = create(new NodeLayout("n1", moved, moved, "127.0.0.1", 1, 2, 3, IDLE));
+        awaitTrue("it is found", () -> found.running().isPresent());
+        assertThat(create(new NodeLayout("n1", copy, copy, "127.0.0.1", 1, 2, 3, IDLE))
+                        .running())
+                .isEmpty();
+    }
+
+    @Test
     void aNodeWhoseDirectoryWasDeletedIsNotRunning() throws Exception {
         NodeProcess node = create(layout(IDLE));
         Files.delete(directory.resolve("n1"));

@@ -60,7 +60,9 @@ final class Cursors {
         if (move.expectedOffset() != Command.ANY_OFFSET && move.expectedOffset() != cursor.offset()) {
             return new Refusal(
                     Reason.CURSOR_MOVED,
-                    "cursor '" + move.cursor() + "' is at " + cursor.offset() + ", expected " + move.expectedOffset(),
+                    "cursor '" + move.cursor()
+                            + (byName.containsKey(move.cursor()) ? "' is at " : "' does not exist and counts as ")
+                            + cursor.offset() + ", expected " + move.expectedOffset(),
                     cursor.offset());
         }
         return null;
