@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * files is given an empty directory first, as the manual tells operators to do; a node with an older state keeps that.
  */
 final class Rebuild {
-    private static final Duration TIMEOUT = Duration.ofMinutes(5);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final Duration ASK_DEADLINE = Duration.ofSeconds(2);
     private static final long ASK_EVERY_MS = 100;
     private static final String LOG = "chaos-rebuild";
@@ -37,7 +37,7 @@ final class Rebuild {
     /**
      * Empties the node's directory, starts the node, and returns when it has everything that was committed before.
      *
-     * @throws IOException if that takes longer than five minutes
+     * @throws IOException if that takes longer than two minutes
      */
     static void of(Cluster cluster, Node node) throws IOException, InterruptedException {
         run(cluster, node, true);
@@ -46,7 +46,7 @@ final class Rebuild {
     /**
      * Does the same with a node that keeps its files, which are older than they should be.
      *
-     * @throws IOException if that takes longer than five minutes
+     * @throws IOException if that takes longer than two minutes
      */
     static void ofOlderState(Cluster cluster, Node node) throws IOException, InterruptedException {
         run(cluster, node, false);
