@@ -35,8 +35,8 @@ class DamagedLeaderTest {
     private static final int RECORDS = 120;
     private static final int RECORD_BYTES = 900 << 10;
 
-    /** Within the fifth record: what is sent before it fills a request. */
-    private static final int DAMAGED_BYTE = 9 * RECORD_BYTES / 2;
+    /** The beginning of the fifth record: what is sent before it fills a request. */
+    private static final String DAMAGED = "4" + "x".repeat(100);
 
     private static final Duration WITHOUT_IT = Duration.ofSeconds(20);
 
@@ -116,19 +116,25 @@ class DamagedLeaderTest {
         return offsets;
     }
 
-    /** In the oldest segment, or back. */
+    /** In the fifth record, or back. A node that was restarted has it at another place. */
     private static void flipByte(NodeLayout node) throws IOException {
-        Path segment;
+        List<Path> segments;
         try (Stream<Path> files = Files.walk(node.dataDirectory())) {
-            segment = files.filter(path -> path.toString().endsWith(".seg"))
-                    .min(Path::compareTo)
-                    .orElseThrow();
+            segments = files.filter(path -> path.toString().endsWith(".seg"))
+                    .sorted()
+                    .toList();
         }
-        try (FileChannel file = FileChannel.open(segment, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-            ByteBuffer one = ByteBuffer.allocate(1);
-            file.read(one, DAMAGED_BYTE);
-            one.put(0, (byte) (one.get(0) ^ 1)).flip();
-            file.write(one, DAMAGED_BYTE);
+        for (Path segment : segments) {
+            String bytes = Files.readString(segment, StandardCharsets.ISO_8859_1);
+            int record = bytes.indexOf(DAMAGED);
+            if (record >= 0) {
+                int at = record + RECORD_BYTES / 2;
+                try (FileChannel file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
+                    file.write(ByteBuffer.wrap(new byte[] {(byte) (bytes.charAt(at) ^ 1)}), at);
+                }
+                return;
+            }
         }
+        throw new AssertionError("node " + node.id() + " does not have the record");
     }
 }

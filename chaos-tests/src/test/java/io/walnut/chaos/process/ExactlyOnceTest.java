@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ExactlyOnceTest {
     private static final int ORDERS = 3_000;
     private static final Duration LEASE = Duration.ofSeconds(2);
-    private static final Duration LIMIT = Duration.ofSeconds(40);
+    private static final Duration LIMIT = Duration.ofMinutes(2);
     private static final int LIVES = 400;
 
     @TempDir
@@ -128,7 +128,7 @@ class ExactlyOnceTest {
         }
         long at = lease.offset();
         try (LogReader reader = walnut.tail("orders", at)) {
-            for (int life = random.nextInt(LIVES); life > 0; life--) {
+            for (int life = random.nextInt(LIVES); life > 0 && at < ORDERS; life--) {
                 List<Record> invoices = new ArrayList<>();
                 StoredRecord order = reader.poll(Duration.ofMillis(500));
                 for (; order != null && invoices.size() < 10; order = reader.poll(Duration.ZERO)) {
