@@ -30,6 +30,7 @@ final class LoopDisk {
 
     private @Nullable String device;
     private boolean frozen;
+    private boolean full;
 
     private LoopDisk(String fileSystem, Path image, Path mountPoint) {
         this.fileSystem = fileSystem;
@@ -86,6 +87,9 @@ final class LoopDisk {
             Files.move(kept(), image, StandardCopyOption.REPLACE_EXISTING);
         }
         mount();
+        if (full) {
+            fill(); // with some kernels, ext4 has more free blocks after the mount than before
+        }
     }
 
     private Path kept() {
@@ -153,6 +157,7 @@ final class LoopDisk {
      * Allocates all free space, to the last block, to a file outside of Walnut's directory. This does not make the image larger.
      */
     void fill() throws IOException {
+        full = true;
         Path ballast = ballast();
         long bytes = Files.exists(ballast) ? Files.size(ballast) : 0;
         for (long piece = freeBytes() / BLOCK * BLOCK; piece >= BLOCK; piece = piece / 2 / BLOCK * BLOCK) {
@@ -184,6 +189,7 @@ final class LoopDisk {
 
     /** Frees the space that {@link #fill} took. */
     void free() throws IOException {
+        full = false;
         Files.deleteIfExists(ballast());
     }
 }
