@@ -79,6 +79,10 @@ class IsolationBench {
                 writer.createLog("flood");
                 warmUp(cluster, reader);
                 Callable<Histogram> phase = () -> latencies(List.of(writer), reader, 100, PHASE);
+                for (Row row : rows) {
+                    Histogram _ = beside(row, cluster, phase); // the first disturbance also keeps the compiler busy
+                    row.records.reset();
+                }
                 for (int round = 0; round < ROUNDS; round++) {
                     for (Row row : rows) {
                         Histogram quiet = phase.call();
@@ -99,7 +103,7 @@ class IsolationBench {
                 .limit(8)
                 .toList();
         try {
-            Histogram _ = latencies(writers, reader, 1_000, Duration.ofSeconds(Integer.getInteger("warm-up", 30)));
+            Histogram _ = latencies(writers, reader, 1_000, Duration.ofSeconds(Integer.getInteger("warm-up", 60)));
         } finally {
             writers.forEach(Walnut::close);
         }
