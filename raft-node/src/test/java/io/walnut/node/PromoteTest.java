@@ -203,7 +203,7 @@ class PromoteTest {
         assertThat(promote(1, other, ONE)).contains("holds a Wal or a LogStore");
         assertThatThrownBy(() -> open(other)).hasMessageContaining("holds a Wal or a LogStore");
         try (Walnut service = open(data)) {
-            assertThat(promote(1, data, ONE)).contains("is in use", "stop that process");
+            assertThat(promote(1, data, ONE)).contains("is in use by this process", "close the Walnut");
             assertThatThrownBy(() -> open(data)).isInstanceOf(UncheckedIOException.class);
             assertThat(LogContractTest.values(service.read("orders", 0))).containsExactly("a", "b");
         }
