@@ -3,6 +3,7 @@ package io.walnut.chaos.process;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.chaos.Await;
 import io.walnut.client.CursorLease;
 import io.walnut.client.CursorMove;
 import io.walnut.client.LogAppend;
@@ -32,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ExactlyOnceTest {
     private static final int ORDERS = 3_000;
     private static final Duration LEASE = Duration.ofSeconds(2);
-    private static final Duration LIMIT = Duration.ofMinutes(2);
+    private static final Duration LIMIT = Duration.ofSeconds(40);
     private static final int LIVES = 400;
 
     @TempDir
@@ -67,6 +68,11 @@ class ExactlyOnceTest {
                     }
                     invoices = walnut.describe("invoices").endOffset();
                 }
+                Await.until(
+                        "all invoices are written",
+                        Duration.ofMinutes(2),
+                        () -> defect.get() != null
+                                || walnut.describe("invoices").endOffset() >= ORDERS);
                 ended.set(true);
                 for (Thread thread : threads) {
                     thread.join();
