@@ -283,6 +283,17 @@ final class Transport implements AutoCloseable {
         return closed;
     }
 
+    /**
+     * Makes the next call connect again if the last attempt to connect failed. gRPC would fail the call with that old error, even
+     * if the node has started since.
+     */
+    void forgetFailure(String endpoint) {
+        ManagedChannel channel = channels.get(endpoint);
+        if (channel != null && channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
+            channel.enterIdle();
+        }
+    }
+
     /** Notes that the last call did not reach the node, so that the next one connects at once. */
     void failed(String endpoint) {
         failed.add(endpoint);
