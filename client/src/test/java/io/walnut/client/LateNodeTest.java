@@ -9,6 +9,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StatusResponse;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import org.junit.jupiter.api.Test;
@@ -17,7 +18,7 @@ class LateNodeTest {
     @Test
     void aNodeThatHasStartedIsNotReportedWithAnEarlierFailure() throws Exception {
         Socket reserved = new Socket();
-        reserved.bind(new InetSocketAddress("127.0.0.1", 0));
+        reserved.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         var address = reserved.getLocalSocketAddress();
         String endpoint = "127.0.0.1:" + reserved.getLocalPort();
         try (Walnut walnut = Walnut.connect(endpoint)) {
