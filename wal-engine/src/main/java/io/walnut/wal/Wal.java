@@ -12,6 +12,7 @@ import io.walnut.wal.recovery.RecoveryListener;
 import io.walnut.wal.recovery.RecoveryReport;
 import io.walnut.wal.recovery.ScrubListener;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -107,6 +108,16 @@ public final class Wal implements AutoCloseable {
         return engine.intake.enqueue(batch.records());
     }
 
+    /**
+     * Like {@link #enqueue}, but wakes no other thread. The caller must call {@link #awaitDurable} soon, which then writes all staged
+     * batches in the calling thread. For a single writer that has something to do between appending and syncing.
+     *
+     * @return LSN of the first record; the others follow
+     */
+    public long stage(Batch batch) throws WalException {
+        return engine.intake.stage(batch.records());
+    }
+
     /** Waits until an LSN is durable, whatever the policy. A concurrent truncation first makes it durable. */
     public void awaitDurable(long lsn) throws WalException {
         engine.state.mutex.lock();
@@ -160,6 +171,14 @@ public final class Wal implements AutoCloseable {
     /** Reads and verifies one record below {@link #endLsn()}, whether it is durable or not. */
     public WalRecord read(long lsn) throws WalException {
         return engine.reader.read(lsn);
+    }
+
+    /**
+     * Reads and verifies the payload of one record like {@link #read}, but returns a read-only view of the mapped file if the segment
+     * is sealed. Such a view is valid until the task that was passed to {@code release} has run, which must happen exactly once.
+     */
+    public ByteBuffer borrow(long lsn, Consumer<Runnable> release) throws WalException {
+        return engine.reader.borrow(lsn, release);
     }
 
     /** Reads the tag of a record without copying its payload. */

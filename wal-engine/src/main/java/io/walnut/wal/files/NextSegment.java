@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file of the next segment, prepared before it is needed, and the ids of segments. It is filled with zeros and synced, and
+ * The file of the next segment, prepared before it is needed, and the ids of segments. It is reserved or filled with zeros, and synced, and
  * its directory entry is durable. If there is a spare file of a trimmed segment, that is recycled: writing over allocated blocks
  * makes a sync fast.
  *
@@ -161,7 +161,11 @@ public final class NextSegment {
 
     private StorageFile create(String name) throws IOException {
         deleteFailedAttempt(name);
-        return filled(name, state.storage.create(name), file -> zero(file, 0));
+        return filled(name, state.storage.create(name), file -> {
+            if (!file.reserve(state.options.segmentBytes())) {
+                zero(file, 0);
+            }
+        });
     }
 
     private void deleteFailedAttempt(String name) throws IOException {

@@ -31,6 +31,8 @@ final class FileChannelFile implements StorageFile {
     private final boolean writable;
     private volatile FileChannel channel;
     private volatile boolean closed;
+    private volatile @Nullable ZerosAhead zeros; // null unless the file was reserved
+
     private final DurableChannels synced;
     private final @Nullable DurableChannels direct; // null if writes must not bypass the page cache
     private volatile boolean directUnsupported; // by the file system
@@ -104,6 +106,7 @@ final class FileChannelFile implements StorageFile {
 
     @Override
     public void write(ByteBuffer source, long position) throws IOException {
+        touch(position + source.remaining());
         int start = source.position();
         try {
             AsynchronousFileChannel _ = syncs();
@@ -121,6 +124,11 @@ final class FileChannelFile implements StorageFile {
     @Override
     public void writeDurably(ByteBuffer source, long position) throws IOException {
         checkOpen();
+        ZerosAhead ahead = zeros;
+        if (ahead != null) {
+            ahead.beforeDurable(
+                    position, source.remaining(), (bytes, at) -> writeDurably(synced, synced.take(), bytes, at));
+        }
         DurableChannels channels = direct;
         FileChannel channel = channels == null || directUnsupported || !Blocks.areWhole(source, position)
                 ? null
@@ -201,8 +209,26 @@ final class FileChannelFile implements StorageFile {
         }
     }
 
+    /** Only for writes through the page cache. Direct writes to reserved blocks do not run in parallel on every file system. */
+    @Override
+    public boolean reserve(long bytes) {
+        if (direct != null || !Fallocate.reserve(path, bytes)) {
+            return false;
+        }
+        zeros = new ZerosAhead(bytes);
+        return true;
+    }
+
+    private void touch(long end) {
+        ZerosAhead ahead = zeros;
+        if (ahead != null) {
+            ahead.touch(end);
+        }
+    }
+
     @Override
     public void setLength(long bytes) throws IOException {
+        touch(Long.MAX_VALUE);
         try {
             uninterrupted(current -> {
                 long length = current.size();

@@ -61,6 +61,15 @@ public interface StorageFile extends AutoCloseable {
      */
     default void endDurableWrites() {}
 
+    /**
+     * Gives a new, empty file a length and the disk space for it, without writing to it. It reads as zeros.
+     *
+     * @return false if that is not possible; the caller then writes zeros
+     */
+    default boolean reserve(long bytes) {
+        return false;
+    }
+
     /** Truncates the file to the given length, or extends it with zeros. */
     void setLength(long bytes) throws IOException;
 

@@ -47,7 +47,7 @@ public final class BatchReader {
             throw new IOException("LSN " + commandLsn + " holds " + item.count() + " records of log " + item.logId()
                     + " in slot " + location.slot() + ", expected " + location.count() + " of log " + logId);
         }
-        return item.bytes().remaining() < commandBytes / 2 ? copy(item) : item;
+        return !item.bytes().isDirect() && item.bytes().remaining() < commandBytes / 2 ? copy(item) : item;
     }
 
     /**

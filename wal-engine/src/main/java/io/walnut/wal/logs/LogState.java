@@ -367,8 +367,8 @@ final class LogState extends BatchIndex {
         return count();
     }
 
-    /** Passes the batches from the start of the log on to {@code taker}, in order. For the applying thread only. */
-    synchronized void eachLiveBatch(Consumer<BatchLocation> taker) {
+    /** Passes the live batches on in order. For the applying thread only. Holds no lock, because {@code taker} may wait for a disk. */
+    void eachLiveBatch(Consumer<BatchLocation> taker) {
         each(taker);
     }
 

@@ -17,8 +17,10 @@ import io.walnut.wal.segment.Segment;
 import io.walnut.wal.state.EngineState;
 import io.walnut.wal.write.GroupWriter;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +61,25 @@ public final class RecordReader {
             return new WalRecord(lsn, frame.tag(), frame.copyOfPayload());
         } finally {
             segment.release();
+        }
+    }
+
+    /** See {@link io.walnut.wal.Wal#borrow}. */
+    public ByteBuffer borrow(long lsn, Consumer<Runnable> release) throws WalException {
+        Segment segment = retain(lsn);
+        boolean lent = false;
+        try {
+            FrameReader frame = new FrameReader();
+            enterRecord(frame, segment, lsn);
+            if (frame.borrows()) {
+                release.accept(segment::release);
+                lent = true;
+            }
+            return frame.payload().slice();
+        } finally {
+            if (!lent) {
+                segment.release();
+            }
         }
     }
 

@@ -41,7 +41,7 @@ public final class GroupWriter implements EngineState.Appenders {
     private final boolean syncsEach;
     private final WalObserver observer;
     private final long pipelinedBytes;
-    private final JoinWindow window;
+    final JoinWindow window;
     private int threadsWriting;
     private final WaitersToWake toWake;
     private @Nullable WritePipeline pipeline;

@@ -82,6 +82,14 @@ public final class Intake {
         }
     }
 
+    /** Appends without waiting. The caller writes the batch later. */
+    public long stage(BatchRecords batch) throws WalException {
+        long lsn = takeAndLock(batch);
+        writer.window.served(0); // the batches of the last group came from this thread, so no others are about to join
+        state.mutex.unlock();
+        return lsn;
+    }
+
     /** Appends without waiting. The future completes when the batch is durable, or only written. */
     public CompletableFuture<Long> enqueue(BatchRecords batch, boolean durably) throws WalException {
         long lsn = takeAndLock(batch);
