@@ -12,6 +12,7 @@ import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** One stream of appends to one node, opened by the constructor. Guarded by the pipeline's lock, except for the callbacks. */
@@ -28,11 +29,15 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
         void ended(AppendCall from, WalnutException failed, String leaderAddress);
     }
 
+    /** Asking gRPC for each answer would wake the thread of the socket each time. */
+    private static final int ANSWERS_PER_REQUEST = 256;
+
     private final String endpoint;
     private final ClusterAccess cluster;
     private final Listener listener;
     private final SentTracer tracer = new SentTracer();
     private volatile boolean refused;
+    private long answers; // owned by the callbacks
     private @Nullable ClientCallStreamObserver<AppendRequest> requests;
 
     AppendCall(String endpoint, ClusterAccess cluster, Listener listener) {
@@ -58,6 +63,7 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
     @Override
     public void beforeStart(ClientCallStreamObserver<AppendRequest> requestStream) {
         requests = requestStream;
+        requestStream.disableAutoRequestWithInitial(2 * ANSWERS_PER_REQUEST);
     }
 
     void send(AppendRequest request) {
@@ -83,6 +89,9 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
 
     @Override
     public void onNext(AppendStreamResponse response) {
+        if (++answers % ANSWERS_PER_REQUEST == 0) {
+            Objects.requireNonNull(requests).request(ANSWERS_PER_REQUEST);
+        }
         listener.answered(this, response);
     }
 

@@ -1,9 +1,10 @@
 package io.walnut.client;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.CodedInputStream;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.protocol.v1.StoredBatch;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,8 +38,10 @@ final class BatchCodec {
         }
         RecordBatch batch;
         try {
-            batch = RecordBatch.parseFrom(bytes);
-        } catch (InvalidProtocolBufferException e) {
+            CodedInputStream in = bytes.newCodedInput();
+            in.enableAliasing(true); // each value is copied once, below
+            batch = RecordBatch.parseFrom(in);
+        } catch (IOException e) {
             throw Errors.internal(
                     "log '" + log + "', batch at offset " + stored.getBaseOffset() + " is not a RecordBatch", e);
         }

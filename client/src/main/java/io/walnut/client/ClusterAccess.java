@@ -8,7 +8,8 @@ import java.time.Duration;
  * @param deadline how long a call may take, retries included
  * @param attemptTimeout how long to wait for the answer of one node before asking again
  */
-record ClusterAccess(Transport transport, Router router, Duration deadline, Duration attemptTimeout) {
+record ClusterAccess(
+        Transport transport, Router router, LeaderSearch search, Duration deadline, Duration attemptTimeout) {
     private static final Duration LONGEST_ATTEMPT = Duration.ofSeconds(5);
     private static final Duration SHORTEST_ATTEMPT = Duration.ofSeconds(1);
 
@@ -17,7 +18,7 @@ record ClusterAccess(Transport transport, Router router, Duration deadline, Dura
      * of it, so that a node that hangs leaves time for another.
      */
     ClusterAccess(Transport transport, Router router, Duration deadline) {
-        this(transport, router, deadline, attemptTimeout(deadline));
+        this(transport, router, new LeaderSearch(transport, router), deadline, attemptTimeout(deadline));
     }
 
     private static Duration attemptTimeout(Duration deadline) {

@@ -8,6 +8,7 @@ import io.walnut.protocol.v1.Member;
 import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StatusResponse;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
@@ -52,24 +53,37 @@ final class MemberDiscovery {
     }
 
     private void ask(String endpoint, Consumer<StatusResponse> onAnswer) {
-        ClientCalls.asyncUnaryCall(
-                transport
-                        .channel(endpoint)
-                        .newCall(
-                                ClusterServiceGrpc.getStatusMethod(),
-                                CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)),
-                StatusRequest.getDefaultInstance(),
-                new StreamObserver<StatusResponse>() {
-                    @Override
-                    public void onNext(StatusResponse status) {
-                        onAnswer.accept(status);
-                    }
+        CompletableFuture<?> unused = status(transport, endpoint).thenAccept(onAnswer);
+    }
 
-                    @Override
-                    public void onError(Throwable failure) {}
+    /** Asks one node once. */
+    static CompletableFuture<StatusResponse> status(Transport transport, String endpoint) {
+        CompletableFuture<StatusResponse> answer = new CompletableFuture<>();
+        try {
+            ClientCalls.asyncUnaryCall(
+                    transport
+                            .channel(endpoint)
+                            .newCall(
+                                    ClusterServiceGrpc.getStatusMethod(),
+                                    CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)),
+                    StatusRequest.getDefaultInstance(),
+                    new StreamObserver<StatusResponse>() {
+                        @Override
+                        public void onNext(StatusResponse status) {
+                            answer.complete(status);
+                        }
 
-                    @Override
-                    public void onCompleted() {}
-                });
+                        @Override
+                        public void onError(Throwable failure) {
+                            answer.completeExceptionally(failure);
+                        }
+
+                        @Override
+                        public void onCompleted() {}
+                    });
+        } catch (RuntimeException e) { // a bad address, or the client was closed
+            answer.completeExceptionally(e);
+        }
+        return answer;
     }
 }

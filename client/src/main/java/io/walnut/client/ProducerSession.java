@@ -76,7 +76,7 @@ final class ProducerSession {
         this.pending = pending;
         this.completions = completions;
         this.waitingForRoom = waitingForRoom;
-        this.retries = new RetrySchedule(cluster);
+        this.retries = new RetrySchedule(cluster, pipeline::pauseEnded);
     }
 
     /** Returns the failure that has stopped this session, or null. */

@@ -1,6 +1,7 @@
 package io.walnut.client;
 
 import io.walnut.protocol.v1.ErrorCode;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides when a call makes its next attempt after a failure that is worth one, and tells the router about the failure. If the
@@ -12,10 +13,20 @@ final class RetrySchedule {
 
     private final Transport transport;
     private final Router router;
+    private final LeaderSearch search;
+    private final @Nullable Runnable onLeaderFound;
     private int pauses;
     private int hops;
+    private boolean searched;
 
     RetrySchedule(ClusterAccess cluster) {
+        this(cluster, null);
+    }
+
+    /** @param onLeaderFound if not null, the first failure that names no leader begins a {@link LeaderSearch} */
+    RetrySchedule(ClusterAccess cluster, @Nullable Runnable onLeaderFound) {
+        this.search = cluster.search();
+        this.onLeaderFound = onLeaderFound;
         this.transport = cluster.transport();
         this.router = cluster.router();
     }
@@ -46,6 +57,10 @@ final class RetrySchedule {
         }
         if (leaderAddress.isEmpty()) {
             transport.failed(endpoint);
+            if (onLeaderFound != null && !searched) {
+                searched = true;
+                search.after(endpoint, onLeaderFound);
+            }
         }
         return router.failed(endpoint, leaderAddress, failure);
     }
@@ -58,6 +73,7 @@ final class RetrySchedule {
 
     /** Starts again with the shortest pause, after a success. */
     void reset() {
+        searched = false;
         pauses = 0;
         hops = 0;
     }

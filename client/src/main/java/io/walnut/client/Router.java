@@ -126,6 +126,10 @@ final class Router {
         return endpoints.equals(List.of(endpoint));
     }
 
+    synchronized List<String> known() {
+        return List.copyOf(endpoints);
+    }
+
     synchronized int size() {
         return endpoints.size();
     }

@@ -1,0 +1,65 @@
+package io.walnut.client;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * Asks all other nodes side by side whether they lead, after a call to one of them has failed. The pauses between attempts grow,
+ * so the attempts alone would find a new leader late. A client runs one search at a time. Thread-safe.
+ */
+final class LeaderSearch {
+    /** Longer than an election takes. Afterwards only the attempts of calls look for a leader. */
+    private static final long LENGTH_MS = 3_000;
+
+    private static final long FIRST_PAUSE_MS = 20;
+
+    private final Transport transport;
+    private final Router router;
+    private final AtomicReference<CompletableFuture<String>> running =
+            new AtomicReference<>(CompletableFuture.completedFuture(""));
+
+    LeaderSearch(Transport transport, Router router) {
+        this.transport = transport;
+        this.router = router;
+    }
+
+    /** Returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
+    void after(String failed, Runnable onFound) {
+        CompletableFuture<String> fresh = new CompletableFuture<>();
+        CompletableFuture<String> found = running.updateAndGet(last -> last.isDone() ? fresh : last);
+        CompletableFuture<?> unused = found.thenRunAsync(onFound);
+        if (found.equals(fresh)) {
+            unused = found.orTimeout(LENGTH_MS, TimeUnit.MILLISECONDS);
+            router.known().stream()
+                    .filter(endpoint -> !endpoint.equals(failed))
+                    .forEach(endpoint -> askLater(endpoint, found, FIRST_PAUSE_MS));
+        }
+    }
+
+    private void askLater(String endpoint, CompletableFuture<String> found, long pauseMs) {
+        CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS, ForkJoinPool.commonPool())
+                .execute(() -> {
+                    if (!found.isDone() && !transport.isClosed()) {
+                        ask(endpoint, found, pauseMs + pauseMs / 8);
+                    }
+                });
+    }
+
+    private void ask(String endpoint, CompletableFuture<String> found, long nextPauseMs) {
+        transport.forgetFailure(endpoint);
+        CompletableFuture<?> unused = MemberDiscovery.status(transport, endpoint)
+                .whenComplete((status, failure) -> {
+                    if (status != null
+                            && status.getRole().equals("leader")
+                            && status.getNotReady().isEmpty()
+                            && !found.isDone()) {
+                        router.leads(endpoint);
+                        found.complete(endpoint);
+                    } else if (status != null) {
+                        askLater(endpoint, found, nextPauseMs);
+                    }
+                });
+    }
+}
