@@ -1,6 +1,5 @@
 package io.walnut.node;
 
-import io.walnut.client.ClusterStatus;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.wal.logs.LogIndex;
 import java.util.Map;
@@ -26,8 +25,8 @@ final class StateUpgrade {
         this.others = others;
     }
 
-    void heard(ClusterStatus other) {
-        versions.put(other.nodeId(), other.stateVersion());
+    void heard(String node, int version) {
+        versions.put(node, version);
     }
 
     /** Called regularly while this node is the leader. */

@@ -1,17 +1,12 @@
 package io.walnut.node;
 
-import io.walnut.client.ClusterStatus;
-import io.walnut.client.Walnut;
-import io.walnut.client.WalnutException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.config.PeerConfig;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.transport.FollowerNote;
 import io.walnut.node.rpc.GroupLogs;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -24,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * a leader without room hands leadership to a node that has some. If no majority has room, the leader refuses appends at once and
  * says why, instead of waiting in vain for a majority.
  *
- * <p>The leader asks the other nodes all the time, not only when commits stall. A record that was accepted although no majority
+ * <p>Followers report on their disks with each heartbeat, before commits stall. A record that was accepted although no majority
  * has room for it blocks everything after it: a new leader could not commit anything in its term or serve reads, and no trim
  * could free space. If the leader learns of full disks in time, the nodes still have the rest of the current segment and the one
  * that is already prepared.
@@ -33,52 +28,27 @@ final class StorageWatch implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StorageWatch.class);
 
     /** Usually short enough to learn of a full disk before the node's last prepared segment is full. */
-    private static final Duration ASK_EVERY = Duration.ofMillis(250);
+    private static final Duration EVERY = Duration.ofMillis(250);
 
-    private static final Duration ASK_TIMEOUT = Duration.ofMillis(1_500);
     private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
     private final RaftGroupNode group;
     private final GroupLogs logs;
     private final StateUpgrade upgrade;
-    private final List<Member> others;
+    private final int members;
     private final ScheduledExecutorService timer;
-
-    /**
-     * Whether each other member's disk is full, as it last reported. If a member stops answering, it still counts as full, but no
-     * longer as having room.
-     */
-    private final Map<String, Boolean> full = new ConcurrentHashMap<>();
 
     // Owned by decide(), which runs in one thread at a time.
     private boolean refusing;
-
-    private record Member(String id, String endpoint, Walnut connection) {}
 
     StorageWatch(RaftGroupNode group, GroupLogs logs, NodeConfig config) {
         this.group = group;
         this.logs = logs;
         this.upgrade = new StateUpgrade(logs, config.peers().size() - 1);
-        this.others = config.peers().stream()
-                .filter(peer -> !peer.id().equals(config.nodeId()))
-                .map(StorageWatch::member)
-                .toList();
-        // One thread per member, so that one that does not answer does not delay the others.
-        this.timer = Executors.newScheduledThreadPool(
-                others.size() + 1,
-                Thread.ofPlatform().daemon().name("storage-watch-", 0).factory());
-        for (Member other : others) {
-            every(ASK_EVERY, () -> ask(other));
-        }
-        every(ASK_EVERY.multipliedBy(2), this::decide);
-    }
-
-    private static Member member(PeerConfig peer) {
-        String endpoint = peer.client().toString();
-        return new Member(
-                peer.id(),
-                endpoint,
-                Walnut.builder().endpoints(endpoint).deadline(ASK_TIMEOUT).build());
+        this.members = config.peers().size();
+        this.timer = Executors.newSingleThreadScheduledExecutor(
+                Thread.ofPlatform().daemon().name("storage-watch").factory());
+        every(EVERY, this::decide);
     }
 
     private void every(Duration period, Runnable task) {
@@ -95,26 +65,13 @@ final class StorageWatch implements AutoCloseable {
                 TimeUnit.MILLISECONDS);
     }
 
-    private void ask(Member other) {
-        if (!group.isReadyLeader()) {
-            full.remove(other.id());
-            return;
-        }
-        try {
-            ClusterStatus status = other.connection().status(other.endpoint());
-            full.put(other.id(), status.storageFull());
-            upgrade.heard(status);
-        } catch (WalnutException e) {
-            LOG.debug("node {} does not answer whether its disk is full", other.id(), e);
-            full.remove(other.id(), false);
-        }
-    }
-
     private void decide() {
         if (!group.isReadyLeader()) {
             refuse("");
             return;
         }
+        Map<String, FollowerNote> followers = group.followers();
+        followers.forEach((id, note) -> upgrade.heard(id, note.stateVersion()));
         upgrade.decide();
         boolean self = group.storageFull().isPresent();
         var withoutRoom = new ArrayList<String>();
@@ -122,13 +79,7 @@ final class StorageWatch implements AutoCloseable {
         if (self) {
             withoutRoom.add(group.status().nodeId());
         }
-        for (Member other : others) {
-            Boolean said = full.get(other.id());
-            if (said != null) {
-                (said ? withoutRoom : withRoom).add(other.id());
-            }
-        }
-        int members = others.size() + 1;
+        followers.forEach((id, note) -> (note.storageFull() ? withoutRoom : withRoom).add(id));
         int majority = members / 2 + 1;
         if (members - withoutRoom.size() < majority) {
             refuse("the disks of " + String.join(", ", withoutRoom) + " are full, and a record needs room on "
@@ -156,6 +107,5 @@ final class StorageWatch implements AutoCloseable {
     @Override
     public void close() {
         timer.shutdownNow();
-        others.forEach(other -> other.connection().close());
     }
 }

@@ -11,15 +11,14 @@ import com.tngtech.archunit.lang.ArchRule;
 
 /** What this module's packages may know of. */
 @AnalyzeClasses(
-        packages = {"io.walnut.node", "org.apache.ratis.server.impl", "org.apache.ratis.grpc.server"},
+        packages = {"io.walnut.node", "org.apache.ratis.server.impl"},
         importOptions = {ImportOption.DoNotIncludeTests.class, ImportOption.DoNotIncludeJars.class})
 class ArchitectureTest {
     /** With the seam, which lies in a package of Ratis because it must. */
     @ArchTest
     static final ArchRule onlyRaftTouchesRatis = noClasses()
             .that()
-            .resideOutsideOfPackages(
-                    "io.walnut.node.raft..", "org.apache.ratis.server.impl", "org.apache.ratis.grpc.server")
+            .resideOutsideOfPackages("io.walnut.node.raft..", "org.apache.ratis.server.impl")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("org.apache.ratis..");
@@ -27,10 +26,23 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule onlyRpcTouchesGrpc = noClasses()
             .that()
-            .resideOutsideOfPackage("io.walnut.node.rpc..")
+            .resideOutsideOfPackages("io.walnut.node.rpc..", "io.walnut.node.raft.transport.wire")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.grpc..", "io.walnut.protocol..");
+
+    @ArchTest
+    static final ArchRule theWireUsesOnlyTheNettyOfGrpc = classes()
+            .that()
+            .resideInAPackage("io.walnut.node.raft.transport.wire")
+            .should()
+            .onlyDependOnClassesThat()
+            .resideInAnyPackage(
+                    "io.walnut.node.raft.transport.wire",
+                    "io.grpc.netty.shaded.io.netty..",
+                    "org..",
+                    "java..",
+                    "jdk.net");
 
     @ArchTest
     static final ArchRule onlyHttpServesHttp = noClasses()
@@ -43,7 +55,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule theSeamKnowsNothingOfUs = noClasses()
             .that()
-            .resideInAnyPackage("org.apache.ratis.server.impl", "org.apache.ratis.grpc.server")
+            .resideInAnyPackage("org.apache.ratis.server.impl")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("io.walnut..");
@@ -107,7 +119,7 @@ class ArchitectureTest {
             .belongToAnyOf(Main.class)
             .orShould()
             .onlyHaveDependentClassesThat()
-            .resideInAPackage("io.walnut.node.local..");
+            .resideInAnyPackage("io.walnut.node.local..", "io.walnut.node.bench..");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

@@ -6,6 +6,7 @@ import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.http.Health;
 import io.walnut.node.local.FreePorts;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -18,7 +19,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
 
 /** Nodes n1, n2, ... of one cluster in this process, on free ports. */
 final class Members implements AutoCloseable {
@@ -78,7 +78,7 @@ final class Members implements AutoCloseable {
         }
     }
 
-    void start(int n, NodeConfig config, ServerInterceptor... peerCalls) throws StartException {
+    void start(int n, NodeConfig config, PeerCall.Interceptor... peerCalls) throws StartException {
         running.put(n, Node.start(config, options -> options.withPeerCalls(List.of(peerCalls)), failure -> {
             throw new AssertionError(failure);
         }));

@@ -10,6 +10,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.Promotion;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.wal.store.LogStore;
 import io.walnut.wal.store.LogStoreOptions;
@@ -24,10 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -139,16 +137,12 @@ class PromoteTest {
         }
     }
 
-    private static ServerInterceptor counting(AtomicInteger votesAsked) {
-        return new ServerInterceptor() {
-            @Override
-            public <Q, R> ServerCall.Listener<Q> interceptCall(
-                    ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-                if ("requestVote".equals(call.getMethodDescriptor().getBareMethodName())) {
-                    votesAsked.incrementAndGet();
-                }
-                return next.startCall(call, headers);
+    private static PeerCall.Interceptor counting(AtomicInteger votesAsked) {
+        return (call, next) -> {
+            if (call.request() instanceof RequestVoteRequestProto) {
+                votesAsked.incrementAndGet();
             }
+            return next.handle(call);
         };
     }
 

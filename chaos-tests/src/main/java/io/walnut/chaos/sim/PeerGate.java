@@ -1,23 +1,28 @@
 package io.walnut.chaos.sim;
 
-import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import io.walnut.chaos.cluster.network.Network.Link;
+import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
-import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
-import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
-import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.MethodDescriptor.MethodType;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
-import org.jspecify.annotations.Nullable;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
- * Intercepts the messages that a node receives from the others, and its answers, and does to them what {@link SimNet} decides.
- * The nodes do not notice: they run the same transport and log appender as in production.
+ * Intercepts the requests that a node receives from the others, and its answers, and does to them what {@link SimNet} decides.
+ * The nodes do not notice: they run the same transport as in production.
+ *
+ * <p>Requests can overtake each other and, except for parts of a snapshot, arrive twice. No real connection does that, but Raft has to
+ * cope with it. If entries, a snapshot or their answers are lost, the sender notices as soon as something gets through in both
+ * directions, as with a broken connection. For other requests it waits until its time is over.
  */
-final class PeerGate implements ServerInterceptor {
+final class PeerGate implements PeerCall.Interceptor {
+    private static final Duration RETRY = Duration.ofMillis(50);
+    /** By then the sender has given up. */
+    private static final int RETRIES = 1_400;
+
     private final String self;
     private final SimNet net;
     private final Later later;
@@ -29,24 +34,40 @@ final class PeerGate implements ServerInterceptor {
     }
 
     @Override
-    public <Q, R> ServerCall.Listener<Q> interceptCall(
-            ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-        if (call.getMethodDescriptor().getType() == MethodType.UNARY) {
-            return new GatedCall<>(self, net, later, call, next, headers).listener();
+    public CompletableFuture<MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+        CompletableFuture<MessageLite> answer = new CompletableFuture<>();
+        List<Duration> copies = net.next(new Link(call.from(), self));
+        if (copies.isEmpty()) {
+            lost(call, answer, RETRIES);
         }
-        return new GatedStream<>(self, net, later, call, next, headers).listener();
+        copies.stream()
+                .limit(call.request() instanceof InstallSnapshotRequestProto ? 1 : copies.size())
+                .forEach(delay -> later.run(delay, () -> serve(call, next, answer)));
+        return answer;
     }
 
-    /** Returns the id of the node that sent this message; null if it is not a message between nodes. */
-    static @Nullable String sender(Object message) {
-        RaftRpcRequestProto request = switch (message) {
-            case AppendEntriesRequestProto append -> append.getServerRequest();
-            case RequestVoteRequestProto vote -> vote.getServerRequest();
-            case ReadIndexRequestProto read -> read.getServerRequest();
-            case InstallSnapshotRequestProto snapshot -> snapshot.getServerRequest();
-            case StartLeaderElectionRequestProto election -> election.getServerRequest();
-            default -> null;
-        };
-        return request == null ? null : request.getRequestorId().toStringUtf8();
+    private void serve(PeerCall call, PeerCall.Handler next, CompletableFuture<MessageLite> answer) {
+        var _ = next.handle(call).whenComplete((reply, failure) -> {
+            List<Duration> copies = net.next(new Link(self, call.from()));
+            if (copies.isEmpty()) {
+                lost(call, answer, RETRIES);
+            } else if (failure == null) {
+                later.run(copies.getFirst(), () -> answer.complete(reply));
+            } else {
+                later.run(copies.getFirst(), () -> answer.completeExceptionally(failure));
+            }
+        });
+    }
+
+    private void lost(PeerCall call, CompletableFuture<MessageLite> answer, int retries) {
+        if (call.lane() != Lane.DATA || retries == 0) {
+            return;
+        }
+        if (net.next(new Link(call.from(), self)).isEmpty()
+                || net.next(new Link(self, call.from())).isEmpty()) {
+            later.run(RETRY, () -> lost(call, answer, retries - 1));
+        } else {
+            answer.completeExceptionally(new IOException("a message was lost"));
+        }
     }
 }

@@ -1,6 +1,7 @@
 package io.walnut.node.append;
 
 import io.walnut.node.append.AppendRefusedException.Reason;
+import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.time.Duration;
@@ -17,7 +18,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
@@ -26,15 +27,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * Gathers the batches that clients append into Raft entries. Thread-safe.
  *
- * <p>Batches enter the log in the order of their {@link #append} calls. If there is room for an entry, the calling thread passes
- * it to the log itself, so that a single append needs no other thread. When the end of an entry makes room, a thread of the
- * batcher passes on the next one.
+ * <p>Batches enter the log in the order of their {@link #append} calls. One thread of the batcher passes entries to
+ * the log and syncs them, so callers never wait for the disk. Batches that arrive during a sync share the next entry.
  *
  * @param <R> the result per batch
  */
 public final class AppendBatcher<R> implements AutoCloseable {
     private static final Duration SWEEP_INTERVAL = Duration.ofMillis(20);
     private static final int MAX_BATCHES_PER_ENTRY = 4096;
+    /** Entries grow beyond this size only if more is waiting than those in flight could hold. Smaller ones overlap better. */
+    private static final int GOOD_ENTRY_BYTES = 512 << 10;
+    /** With fewer bytes than this to append, an entry costs the same whatever its size, and only {@link #SMALL_ENTRIES} are in flight. */
+    private static final int LIGHT_LOAD_BYTES = 64 << 10;
+
+    private static final int SMALL_ENTRIES = 2;
 
     private final EntryLog<R> log;
     private final Bounds bounds;
@@ -53,9 +59,10 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private long waitingBytes;
     private long admittedBytes;
     private boolean stopping;
+    private boolean sweepDue;
 
-    /** Requests to send that have not been served yet. The thread that raises it from 0 serves all of them. */
-    private final AtomicInteger sendRequests = new AtomicInteger();
+    /** Whether the sender has a task that has not begun. */
+    private final AtomicBoolean sendAsked = new AtomicBoolean();
 
     /**
      * The limits of a batcher.
@@ -69,20 +76,23 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private record Entry<R>(List<PendingAppend<R>> batches, long bytes) {}
 
     public AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics) {
-        this(log, bounds, metrics, System::nanoTime);
+        this(
+                log,
+                bounds,
+                metrics,
+                System::nanoTime,
+                Executors.newSingleThreadExecutor(
+                        Thread.ofPlatform().daemon().name("append-sender").factory()));
     }
 
-    AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics, LongSupplier nanoClock) {
+    AppendBatcher(EntryLog<R> log, Bounds bounds, NodeMetrics metrics, LongSupplier nanoClock, ExecutorService sender) {
         this.log = log;
         this.bounds = bounds;
         this.metrics = metrics;
         this.nanoClock = nanoClock;
-        this.sender = Executors.newSingleThreadExecutor(
-                Thread.ofPlatform().daemon().name("append-sender").factory());
+        this.sender = sender;
         this.timer = Executors.newSingleThreadScheduledExecutor(
                 Thread.ofPlatform().daemon().name("append-timer").factory());
-        ScheduledFuture<?> _ = timer.scheduleWithFixedDelay(
-                this::expire, SWEEP_INTERVAL.toMillis(), SWEEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /**
@@ -98,12 +108,15 @@ public final class AppendBatcher<R> implements AutoCloseable {
     public CompletableFuture<R> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
         PendingAppend<R> pending = new PendingAppend<>(batch, deadlineNanos, admitted);
         AppendRefusedException refusal = null;
+        boolean due = false;
         lock.lock();
         try {
+            sweepLater();
             if (stopping) {
                 refusal = new AppendRefusedException(Reason.STOPPING, "this node is stopping");
             } else if (waiting.isEmpty() && fits(pending)) {
                 admit(pending);
+                due = isEntryDue();
             } else if (waitingBytes + pending.sizeBytes() <= bounds.inFlightBytes()) {
                 waitingBytes += pending.sizeBytes();
                 waiting.add(pending);
@@ -123,7 +136,9 @@ public final class AppendBatcher<R> implements AutoCloseable {
             return pending.answer;
         }
         admitted.run();
-        send();
+        if (due) {
+            sendLater();
+        }
         return pending.answer;
     }
 
@@ -147,29 +162,41 @@ public final class AppendBatcher<R> implements AutoCloseable {
     }
 
     private void send() {
-        if (sendRequests.getAndIncrement() != 0) {
-            return; // the thread that is sending serves this request too
+        sendAsked.set(false);
+        for (Entry<R> entry = nextEntry(); entry != null; entry = nextEntry()) {
+            pass(entry);
         }
-        int seen = 1;
-        do {
-            for (Entry<R> entry = nextEntry(); entry != null; entry = nextEntry()) {
-                pass(entry);
-            }
-            seen = sendRequests.addAndGet(-seen);
-        } while (seen != 0);
+        log.sync();
+    }
+
+    /** Called with the lock held. An idle batcher has no timer. */
+    private void sweepLater() {
+        if (!sweepDue && !timer.isShutdown()) {
+            sweepDue = true;
+            ScheduledFuture<?> _ = timer.schedule(this::expire, SWEEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        }
+    }
+
+    /** Called with the lock held. */
+    private boolean isEntryDue() {
+        return !gathered.isEmpty()
+                && inFlight.size() < bounds.inFlightEntries()
+                && (inFlight.size() < SMALL_ENTRIES || admittedBytes >= LIGHT_LOAD_BYTES);
     }
 
     private @Nullable Entry<R> nextEntry() {
         lock.lock();
         try {
-            if (gathered.isEmpty() || inFlight.size() >= bounds.inFlightEntries()) {
+            if (!isEntryDue()) {
                 return null;
             }
+            long limit =
+                    Math.min(bounds.entryBytes(), Math.max(GOOD_ENTRY_BYTES, admittedBytes / bounds.inFlightEntries()));
             List<PendingAppend<R>> batches = new ArrayList<>();
             long bytes = 0;
             while (!gathered.isEmpty()
                     && batches.size() < MAX_BATCHES_PER_ENTRY
-                    && (batches.isEmpty() || bytes + gathered.peek().sizeBytes() <= bounds.entryBytes())) {
+                    && (batches.isEmpty() || bytes + gathered.peek().sizeBytes() <= limit)) {
                 PendingAppend<R> next = gathered.remove();
                 bytes += next.sizeBytes();
                 batches.add(next);
@@ -185,14 +212,24 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private void pass(Entry<R> entry) {
         metrics.entryBatches.update(entry.batches().size());
         metrics.entryBytes.update(entry.bytes());
+        AppendTrace trace = AppendTrace.begin(
+                entry.batches().getFirst().arrivedNanos, entry.batches().size(), entry.bytes());
         CompletableFuture<List<R>> applied;
         try {
             applied = log.append(
-                    entry.batches().stream().map(pending -> pending.batch).toList());
+                    entry.batches().stream().map(pending -> pending.batch).toList(), trace);
         } catch (RuntimeException | Error e) { // after one that is not caught, nothing would be sent any more
             applied = CompletableFuture.failedFuture(e);
         }
-        CompletableFuture<?> _ = applied.whenComplete((results, failure) -> end(entry, results, failure));
+        CompletableFuture<?> _ = applied.whenComplete((results, failure) -> {
+            if (trace != null) {
+                trace.reached(AppendTrace.Step.APPLY);
+            }
+            end(entry, results, failure);
+            if (trace != null && failure == null) {
+                trace.answered();
+            }
+        });
     }
 
     private void end(Entry<R> entry, @Nullable List<R> results, @Nullable Throwable failure) {
@@ -203,7 +240,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
             inFlight.remove(entry);
             admittedBytes -= entry.bytes();
             admitWaiting(admitted);
-            more = !gathered.isEmpty();
+            more = isEntryDue();
             signalIfIdle();
         } finally {
             lock.unlock();
@@ -234,7 +271,9 @@ public final class AppendBatcher<R> implements AutoCloseable {
 
     private void sendLater() {
         try {
-            sender.execute(this::send);
+            if (sendAsked.compareAndSet(false, true)) {
+                sender.execute(this::send);
+            }
         } catch (RejectedExecutionException e) {
             // The batcher has been closed, which has refused everything that was gathered.
         }
@@ -289,6 +328,10 @@ public final class AppendBatcher<R> implements AutoCloseable {
                     }
                 }
             }
+            sweepDue = false;
+            if (!isIdle()) {
+                sweepLater();
+            }
             signalIfIdle();
         } finally {
             lock.unlock();
@@ -331,6 +374,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
         lock.lock();
         try {
             stopping = true;
+            timer.shutdownNow();
             left.addAll(gathered);
             left.addAll(waiting);
             gathered.forEach(pending -> admittedBytes -= pending.sizeBytes());
@@ -342,7 +386,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
             lock.unlock();
         }
         left.forEach(pending -> refuse(pending, Reason.STOPPING, "this node is stopping"));
-        timer.shutdownNow();
+
         sender.shutdown();
     }
 }

@@ -1,8 +1,10 @@
 package io.walnut.node.append;
 
+import io.walnut.node.metrics.AppendTrace;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The log that the batcher appends entries to, which is the Raft group.
@@ -17,5 +19,8 @@ public interface EntryLog<R> {
      * @return a future that completes when the entry is durable on a majority of the nodes and applied, with one result for each
      *     batch, or fails for all of them. Functions that depend on it must not block
      */
-    CompletableFuture<List<R>> append(List<AppendItem> batches);
+    CompletableFuture<List<R>> append(List<AppendItem> batches, @Nullable AppendTrace trace);
+
+    /** Makes the appended entries durable on this node. Blocks. */
+    default void sync() {}
 }

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 /** A batch that has arrived and has not been answered yet. */
 final class PendingAppend<R> {
     final AppendItem batch;
+    final long arrivedNanos = System.nanoTime();
     final long deadlineNanos;
     final Runnable admitted;
     final CompletableFuture<R> answer = new CompletableFuture<>();

@@ -1,10 +1,11 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.state.SubmitException;
-import io.walnut.node.raft.transport.UnreadyLeader;
+import io.walnut.node.raft.transport.ReadIndex;
 import io.walnut.wal.WalStorageFullException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -22,38 +23,36 @@ import org.apache.ratis.protocol.exceptions.NotLeaderException;
 import org.apache.ratis.protocol.exceptions.ResourceUnavailableException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.Applier;
+import org.apache.ratis.util.JavaUtils;
 import org.jspecify.annotations.Nullable;
 
 /** Sends commands and read barriers to this member's division, and translates what fails into a {@link SubmitException}. */
 final class GroupRequests {
     private final RaftOptions options;
     private final RaftServer.Division division;
-    private final UnreadyLeader unready;
+    private final ReadIndex readIndex;
     private final AppliedSignal applied;
     private final BooleanSupplier hasFailed;
     private final ClientId clientId = ClientId.randomId();
 
-    GroupRequests(
-            RaftOptions options,
-            RaftServer.Division division,
-            UnreadyLeader unready,
-            AppliedSignal applied,
-            BooleanSupplier hasFailed) {
+    GroupRequests(RaftOptions options, RaftServer.Division division, AppliedSignal applied, BooleanSupplier hasFailed) {
+
         this.options = options;
         this.division = division;
-        this.unready = unready;
+        this.readIndex = new ReadIndex(division);
         this.applied = applied;
         this.hasFailed = hasFailed;
     }
 
     /** {@link RaftGroupNode#submit}. */
-    CompletableFuture<Applied> submit(ByteBuffer command) {
+    CompletableFuture<Applied> submit(ByteBuffer command, boolean staged, @Nullable AppendTrace trace) {
         if (!command.hasRemaining() || command.remaining() > options.maxEntryBytes()) {
             throw new IllegalArgumentException(
                     "command of " + command.remaining() + " bytes is not in 1.." + options.maxEntryBytes());
         }
-        Submission submission = new Submission(command);
-        return send(submission, RaftClientRequest.writeRequestType())
+        Submission submission = new Submission(command, staged, trace);
+        return send(submission)
                 .handle((reply, failure) -> outcome(submission, reply, failure))
                 .thenApply(reply -> new Applied(
                         reply.getLogIndex(), reply.getMessage().getContent().asReadOnlyByteBuffer()));
@@ -61,29 +60,25 @@ final class GroupRequests {
 
     /** {@link RaftGroupNode#readBarrier}. */
     CompletableFuture<Long> readBarrier() {
-        if (unready.refusesReads()) {
-            return refusedRead();
-        }
-        // Checked again, because a single member that was elected meanwhile answers before its first entry is applied.
-        return send(Message.EMPTY, RaftClientRequest.readRequestType())
-                .handle((reply, failure) -> outcome(null, reply, failure))
-                .thenCompose(reply ->
-                        unready.refusesReads() ? refusedRead() : CompletableFuture.completedFuture(applied.index()));
+        return readIndex
+                .find()
+                .thenCompose(index -> Applier.whenApplied(division, index))
+                .handle((_, failure) -> {
+                    if (failure != null) {
+                        throw new CompletionException(typed(null, JavaUtils.unwrapCompletionException(failure)));
+                    }
+                    return applied.index();
+                });
     }
 
-    private CompletableFuture<Long> refusedRead() {
-        return CompletableFuture.failedFuture(
-                new SubmitException.NotLeader(options.nodeId() + ": elected, and not yet ready to lead", null, null));
-    }
-
-    private CompletableFuture<RaftClientReply> send(Message message, RaftClientRequest.Type type) {
+    private CompletableFuture<RaftClientReply> send(Message message) {
         RaftClientRequest request = RaftClientRequest.newBuilder()
                 .setClientId(clientId)
                 .setServerId(division.getId())
                 .setGroupId(division.getGroup().getGroupId())
                 .setCallId(CallId.getAndIncrement())
                 .setMessage(message)
-                .setType(type)
+                .setType(RaftClientRequest.writeRequestType())
                 .build();
         try {
             return ((RaftClientAsynchronousProtocol) division).submitClientRequestAsync(request);
@@ -93,7 +88,7 @@ final class GroupRequests {
     }
 
     private RaftClientReply outcome(
-            @Nullable Submission submission, @Nullable RaftClientReply reply, @Nullable Throwable failure) {
+            Submission submission, @Nullable RaftClientReply reply, @Nullable Throwable failure) {
         Throwable cause =
                 failure != null ? failure : Objects.requireNonNull(reply).getException();
         if (cause == null) {

@@ -4,32 +4,27 @@ import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import java.io.IOException;
-import java.time.Duration;
-import org.apache.ratis.protocol.ClientId;
-import org.apache.ratis.protocol.RaftClientReply;
-import org.apache.ratis.protocol.SnapshotManagementRequest;
-import org.apache.ratis.protocol.exceptions.TimeoutIOException;
-import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.Applier;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.util.IOUtils;
+import org.apache.ratis.util.TimeDuration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Takes snapshots of this member, for {@link SnapshotTimer} and on request. */
 final class GroupSnapshots implements SnapshotTimer.Member {
     private static final Logger LOG = LoggerFactory.getLogger(GroupSnapshots.class);
-    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-    private final RaftServer server;
     private final RaftServer.Division division;
     private final WalnutStateMachine stateMachine;
     private final DiskRoom room;
-    private final ClientId clientId = ClientId.randomId();
 
     /** Index up to which {@link #makeRoom} last purged the log, or -1. */
     private volatile long madeRoomUpTo = -1;
 
-    GroupSnapshots(RaftServer server, RaftServer.Division division, WalnutStateMachine stateMachine, DiskRoom room) {
-        this.server = server;
+    GroupSnapshots(RaftServer.Division division, WalnutStateMachine stateMachine, DiskRoom room) {
+
         this.division = division;
         this.stateMachine = stateMachine;
         this.room = room;
@@ -37,29 +32,11 @@ final class GroupSnapshots implements SnapshotTimer.Member {
 
     /** {@link RaftGroupNode#takeSnapshot}. */
     long take() throws IOException {
-        long begin = System.nanoTime();
-        try {
-            return request();
-        } catch (TimeoutIOException e) {
-            if (System.nanoTime() - begin >= TIMEOUT.toNanos()) {
-                throw e;
-            }
-            return request(); // in Ratis, the timer of an earlier request fails whichever one is pending
+        Applier applier = Applier.of(division);
+        if (applier == null) {
+            return RaftLog.INVALID_LOG_INDEX; // a benchmark on Ratis's own log
         }
-    }
-
-    private long request() throws IOException {
-        RaftClientReply reply = server.snapshotManagement(SnapshotManagementRequest.newCreate(
-                clientId,
-                server.getId(),
-                division.getGroup().getGroupId(),
-                CallId.getAndIncrement(),
-                TIMEOUT.toMillis(),
-                1));
-        if (!reply.isSuccess()) {
-            throw new IOException("snapshot refused", reply.getException());
-        }
-        return reply.getLogIndex();
+        return IOUtils.getFromFuture(applier.takeSnapshot(), () -> "a snapshot", TimeDuration.ONE_MINUTE);
     }
 
     @Override

@@ -3,18 +3,27 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.snapshot.UnfinishedTransfers;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
-import io.walnut.node.raft.transport.PeerServices;
-import io.walnut.node.raft.transport.Reconnector;
-import io.walnut.node.raft.transport.UnreadyLeader;
+import io.walnut.node.raft.transport.FollowerNote;
+import io.walnut.node.raft.transport.OtherClusters;
+import io.walnut.node.raft.transport.WalnutRpc;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
+import io.walnut.node.raft.vote.VoteGuard;
 import io.walnut.wal.WalException;
+import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -26,8 +35,8 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionPause;
+import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.impl.RaftLogSeam;
-import org.apache.ratis.server.impl.ReadConfirmations;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,10 +45,11 @@ import org.slf4j.LoggerFactory;
 final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
 
-    /** One thread per task, because a disk or name service that hangs can hold one for any time. */
+    /** One thread per task, because a disk that hangs can hold one for any time. */
     private static final int TIMERS = 8;
 
     private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final Duration WHEN_IDLE = Duration.ofMillis(250);
 
     private GroupStart() {}
 
@@ -47,7 +57,7 @@ final class GroupStart {
     static RaftGroupNode start(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure)
             throws IOException {
         RaftLogSeam.check();
-        ReadConfirmations.check();
+        LeaderSeam.check();
         GroupDirectories.check(options);
         Path directory = options.directory().resolve(options.groupId().toString());
         RaftMeta.prepare(directory, options.groupId(), options.nodeId());
@@ -55,19 +65,18 @@ final class GroupStart {
         Watchdog watchdog = new Watchdog(options.nodeId(), onFailure);
         WalnutStateMachine stateMachine =
                 new WalnutStateMachine(state, directory, options.wal(), applied, watchdog::fail);
-        UnreadyLeader unready = new UnreadyLeader();
+        EmptyVoters votes = new EmptyVoters();
+        DiskRoom room = new DiskRoom(
+                options.nodeId(),
+                Files.createDirectories(options.directory()),
+                options.wal().segmentBytes(),
+                System::nanoTime);
         RaftGroupId groupId = RaftGroupId.valueOf(options.groupId());
         RaftServer server = RaftServer.newBuilder()
                 .setServerId(RaftPeerId.valueOf(options.nodeId()))
                 .setGroup(group(options, groupId))
                 .setProperties(RaftKeys.of(options))
-                .setParameters(PeerServices.parameters(
-                        options.nodeId(),
-                        groupId,
-                        options.peerCalls(),
-                        stateMachine.snapshotsInTransfer(),
-                        unready,
-                        stateMachine.promises()))
+                .setParameters(transport(options, stateMachine, votes, room).parameters())
                 .setStateMachine(stateMachine)
                 .setOption(RaftStorage.StartupOption.RECOVER)
                 .build();
@@ -79,24 +88,22 @@ final class GroupStart {
                         .factory());
         try {
             RaftServer.Division division = server.getDivision(groupId);
-            unready.watch(division);
+            stateMachine.onChange(new CommitMarks(division, timer)::applied);
             server.start();
             if (!(division.getRaftLog() instanceof WalRaftLog) && !WalnutStateMachine.usesStockLog()) {
                 throw new IllegalStateException("the division runs on "
                         + division.getRaftLog().getClass().getName() + ", not on our log");
             }
-            DiskRoom room = new DiskRoom(
-                    options.nodeId(), options.directory(), options.wal().segmentBytes(), System::nanoTime);
             RaftGroupNode node =
-                    new RaftGroupNode(options, server, division, unready, stateMachine, applied, timer, watchdog, room);
-            EmptyVoters.watch(division, directory);
+                    new RaftGroupNode(options, server, division, stateMachine, applied, timer, watchdog, room);
+            votes.watch(division, directory);
             every(timer, SECOND, node.snapshotTimer()::check);
             every(timer, SECOND, node::checkAlive);
             every(timer, SECOND, stateMachine::measureWal);
-            every(timer, SECOND.multipliedBy(2), node.addresses()::check);
-            every(timer, DiskRoom.LOOK_EVERY, room::look);
-            every(timer, MemberWatch.LOOK_EVERY, node.watch()::look);
-            every(timer, SECOND, new Reconnector(server, options.peers()));
+
+            lessOftenWhenIdle(timer, DiskRoom.LOOK_EVERY, node.watch(), room::look);
+            lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), node.watch()::look);
+
             every(timer, SECOND, () -> standAgainAfterVoteFailure(division));
             return node;
         } catch (IOException | RuntimeException e) {
@@ -107,8 +114,35 @@ final class GroupStart {
         }
     }
 
+    private static WalnutRpc.Setup transport(
+            RaftOptions options, WalnutStateMachine stateMachine, EmptyVoters votes, DiskRoom room) {
+        List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
+        interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
+        interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
+        interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
+        interceptors.add(FollowerNote.from(() -> new FollowerNote(room.problem().isPresent(), LogIndex.VERSION)));
+        int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();
+        return new WalnutRpc.Setup(
+                options.bindHost().isEmpty()
+                        ? new InetSocketAddress(port)
+                        : new InetSocketAddress(options.bindHost(), port),
+                interceptors,
+                votes);
+    }
+
     private static void every(ScheduledExecutorService timer, Duration period, Runnable task) {
         Future<?> _ = timer.scheduleWithFixedDelay(task, period.toMillis(), period.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    private static void lessOftenWhenIdle(
+            ScheduledExecutorService timer, Duration period, MemberWatch watch, Runnable task) {
+        Future<?> _ = timer.schedule(
+                () -> {
+                    task.run();
+                    lessOftenWhenIdle(timer, period, watch, task);
+                },
+                (watch.isIdle() ? WHEN_IDLE : period).toMillis(),
+                TimeUnit.MILLISECONDS);
     }
 
     /** Ratis ends an election in which it cannot store its own vote, and begins no other. */

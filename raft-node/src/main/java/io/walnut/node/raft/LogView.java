@@ -2,14 +2,13 @@ package io.walnut.node.raft;
 
 import io.walnut.node.logs.Pages;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.BatchReader;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /**
  * A view of the named logs as this member has applied them. Works on any member and never goes back in time. A read after
@@ -54,26 +53,18 @@ public final class LogView {
         return new Pages(state::index, stateMachine::readCommand);
     }
 
+    /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
+    public Pages pages(Consumer<Runnable> release) {
+        return new Pages(state::index, lsn -> stateMachine.readCommand(lsn, release));
+    }
+
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
     public List<LogInfo> list(String prefix, String after, int limit) {
         return state.index().list(prefix, after, limit);
     }
 
-    /** Returns a reader for batches that {@link #locate} has found. It reads each entry only once. */
-    public BatchReader reader(long logId) {
-        return new BatchReader(stateMachine::readCommand, logId);
-    }
-
     /** Returns the number of logs. */
     public int size() {
         return state.index().size();
-    }
-
-    /**
-     * Finds at most {@code limit} batches of a log, starting with the one that contains {@code offset}. Returns none if the log
-     * was removed or ends before the offset. If the offset was trimmed, starts with the first batch of the log.
-     */
-    public List<BatchLocation> locate(long logId, long offset, int limit) {
-        return state.index().locate(logId, offset, limit);
     }
 }

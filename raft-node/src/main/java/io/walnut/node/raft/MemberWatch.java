@@ -36,6 +36,8 @@ public final class MemberWatch {
     private final LeaderContact contact;
 
     private boolean slowBefore;
+    private long lastIndex;
+    private volatile boolean idle;
     private long handedOverNanos;
     private int handovers; // attempts since this member has been leading with a slow disk
 
@@ -67,6 +69,8 @@ public final class MemberWatch {
     }
 
     void look(long nowNanos, RaftStatus status) {
+        idle = status.leader().isPresent() && status.lastIndex() == lastIndex && status.appliedIndex() == lastIndex;
+        lastIndex = status.lastIndex();
         leadership.look(nowNanos, status.term(), status.leaderId());
         // A leader cannot lag behind itself. While it takes a long snapshot, appends wait for it and need not fail.
         long committed = status.role() == RaftStatus.Role.LEADER
@@ -120,6 +124,11 @@ public final class MemberWatch {
         others.sort(Comparator.reverseOrder());
         int majority = (others.size() + 1) / 2 + 1;
         return others.size() < majority ? -1 : others.get(majority - 1);
+    }
+
+    /** Whether this member has a leader, has applied all its entries, and got none between the last two checks. */
+    boolean isIdle() {
+        return idle;
     }
 
     /** Describes the problem with this member's disk. Empty while there is none. */

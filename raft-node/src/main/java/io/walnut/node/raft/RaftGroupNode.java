@@ -1,20 +1,19 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
+import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.SubmitException;
-import io.walnut.node.raft.transport.PeerAddresses;
-import io.walnut.node.raft.transport.UnreadyLeader;
-import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.transport.FollowerNote;
 import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -22,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -31,10 +29,9 @@ import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
-import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.RaftServerRpcWithProxy;
+import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -60,7 +57,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final Watchdog watchdog;
     private final DiskRoom room;
     private final MemberWatch watch;
-    private final PeerAddresses addresses;
+
     private final AtomicBoolean closed = new AtomicBoolean();
 
     /** Null if a test has put another state behind the group. */
@@ -70,7 +67,6 @@ public final class RaftGroupNode implements AutoCloseable {
             RaftOptions options,
             RaftServer server,
             RaftServer.Division division,
-            UnreadyLeader unready,
             WalnutStateMachine stateMachine,
             AppliedSignal applied,
             ScheduledExecutorService timer,
@@ -84,10 +80,9 @@ public final class RaftGroupNode implements AutoCloseable {
         this.timer = timer;
         this.watchdog = watchdog;
         this.room = room;
-        this.requests =
-                new GroupRequests(options, division, unready, applied, () -> watchdog.hasFailed() || closed.get());
+        this.requests = new GroupRequests(options, division, applied, () -> watchdog.hasFailed() || closed.get());
         this.leadership = new Leadership(server, division);
-        this.snapshots = new GroupSnapshots(server, division, stateMachine, room);
+        this.snapshots = new GroupSnapshots(division, stateMachine, room);
         this.watch = new MemberWatch(options.nodeId(), options.electionTimeout(), this::status, leadership::handOver);
         this.snapshotTimer = new SnapshotTimer(
                 options.nodeId(),
@@ -95,8 +90,6 @@ public final class RaftGroupNode implements AutoCloseable {
                 options.snapshots().every(),
                 snapshots,
                 System::nanoTime);
-        this.addresses = new PeerAddresses(
-                options.peers(), host -> Set.of(InetAddress.getAllByName(host)), peer -> reconnect(peer.id()));
     }
 
     /**
@@ -129,7 +122,20 @@ public final class RaftGroupNode implements AutoCloseable {
      * @throws IllegalArgumentException if the command is empty or larger than {@link RaftOptions#maxEntryBytes}
      */
     public CompletableFuture<Applied> submit(ByteBuffer command) {
-        return requests.submit(command);
+        return requests.submit(command, false, null);
+    }
+
+    /** Like {@link #submit}, but wakes no thread to write the entry. The caller must call {@link #sync} soon. */
+    public CompletableFuture<Applied> stage(ByteBuffer command, @Nullable AppendTrace trace) {
+        return requests.submit(command, true, trace);
+    }
+
+    /** Makes staged commands durable here, and applies those that a majority then has. Blocks. */
+    public void sync() {
+        if (division.getRaftLog() instanceof WalRaftLog log) {
+            log.sync();
+            LeaderSeam.synced(division);
+        }
     }
 
     /**
@@ -228,6 +234,11 @@ public final class RaftGroupNode implements AutoCloseable {
         return room.problem();
     }
 
+    /** See {@link FollowerNote#heardBy}. Empty unless this member leads. */
+    public Map<String, FollowerNote> followers() {
+        return FollowerNote.heardBy(division);
+    }
+
     /** The size of the WAL about a second ago; empty right after the start. */
     public Optional<WalSize> walSize() {
         return stateMachine.walSize();
@@ -301,16 +312,9 @@ public final class RaftGroupNode implements AutoCloseable {
     public void close() throws IOException {
         if (closed.compareAndSet(false, true)) {
             watchdog.disarm();
-            EmptyVoters.forget(division);
+
             timer.shutdownNow();
             server.close();
-        }
-    }
-
-    /** Drops the connections to a member. Ratis opens new ones at once. Blocks for seconds. */
-    private void reconnect(String peerId) {
-        if (server.getServerRpc() instanceof RaftServerRpcWithProxy<?, ?> rpc && !peerId.equals(options.nodeId())) {
-            rpc.getProxies().resetProxy(RaftPeerId.valueOf(peerId));
         }
     }
 
@@ -329,10 +333,6 @@ public final class RaftGroupNode implements AutoCloseable {
 
     MemberWatch watch() {
         return watch;
-    }
-
-    PeerAddresses addresses() {
-        return addresses;
     }
 
     public RaftServer.Division division() {

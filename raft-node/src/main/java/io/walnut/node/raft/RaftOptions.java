@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.WalOptions;
 import java.nio.file.Path;
@@ -8,7 +9,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Consumer;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
 
 /**
  * The options of a group member. Group id, peers and limits must be the same for all members of a group.
@@ -42,7 +42,7 @@ public record RaftOptions(
         long segmentBytes,
         Snapshots snapshots,
         WalObserver walObserver,
-        List<ServerInterceptor> peerCalls,
+        List<PeerCall.Interceptor> peerCalls,
         int listenPort) {
 
     private static final int KIB = 1024;
@@ -171,7 +171,7 @@ public record RaftOptions(
         return with(draft -> draft.walObserver = observer);
     }
 
-    public RaftOptions withPeerCalls(List<ServerInterceptor> interceptors) {
+    public RaftOptions withPeerCalls(List<PeerCall.Interceptor> interceptors) {
         return with(draft -> draft.peerCalls = interceptors);
     }
 
@@ -207,7 +207,7 @@ public record RaftOptions(
         private long segmentBytes;
         private Snapshots snapshots;
         private WalObserver walObserver;
-        private List<ServerInterceptor> peerCalls;
+        private List<PeerCall.Interceptor> peerCalls;
         private int listenPort;
 
         Draft(RaftOptions from) {

@@ -21,12 +21,14 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.impl.ElectionPause;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -37,7 +39,6 @@ import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
-import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,10 +47,10 @@ import org.slf4j.LoggerFactory;
  * Adapts a {@link ReplicatedState} to Ratis's state machine. {@link #initialize} also opens the WAL and installs our log in the
  * division. Applying a command does no I/O.
  *
- * <p>Threads: Ratis applies commands, takes snapshots and reloads the state in one thread. It calls {@link #pause} from another
- * one, with the server's lock held.
+ * <p>Threads: one thread at a time applies commands, takes snapshots and reloads the state. Ratis calls {@link #pause} from
+ * another one, with the server's lock held.
  */
-public final class WalnutStateMachine extends BaseStateMachine {
+public final class WalnutStateMachine extends BaseStateMachine implements Applier.Commands {
     /**
      * A system property that keeps Ratis's own log, so that a benchmark can compare ours with it. There are no snapshots and no
      * checks of the vote then, and the benchmark needs a directory of its own. Not for any other use.
@@ -69,6 +70,7 @@ public final class WalnutStateMachine extends BaseStateMachine {
     private final SnapshotStore snapshots;
     private final Damage damage;
     private final PromiseKeeper promises;
+    private volatile LongConsumer onChange = _ -> {};
     private volatile @Nullable Wal wal;
     private volatile @Nullable WalSize walSize;
     private volatile RaftServer.@Nullable Division stockLog;
@@ -133,9 +135,6 @@ public final class WalnutStateMachine extends BaseStateMachine {
     /** May be called again while paused, because Ratis pauses once per installation, even if the previous one never completed. */
     @Override
     public void pause() {
-        if (getLifeCycle().compareAndTransition(LifeCycle.State.RUNNING, LifeCycle.State.PAUSING)) {
-            getLifeCycle().transition(LifeCycle.State.PAUSED);
-        }
         try {
             snapshots.beforeInstall();
         } catch (IOException e) {
@@ -150,12 +149,8 @@ public final class WalnutStateMachine extends BaseStateMachine {
      */
     @Override
     public void reinitialize() throws IOException {
-        if (usesStockLog()) {
-            snapshots.afterInstall();
-        } else {
-            snapshots.awaitInstalled();
-        }
-        getLifeCycle().startAndTransition(this::loadLatest, IOException.class);
+        snapshots.awaitInstalled();
+        loadLatest();
     }
 
     private void loadLatest() throws IOException {
@@ -188,13 +183,19 @@ public final class WalnutStateMachine extends BaseStateMachine {
 
     @Override
     public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
-        LogEntryProto entry = transaction.getLogEntry();
+        return CompletableFuture.completedFuture(
+                Message.valueOf(UnsafeByteOperations.unsafeWrap(apply(transaction.getLogEntry()))));
+    }
+
+    @Override
+    public ByteBuffer apply(LogEntryProto entry) {
         ByteString command = entry.getStateMachineLogEntry().getLogData();
         ByteBuffer result = state.apply(entry.getIndex(), command.asReadOnlyByteBuffer());
         bytesSinceSnapshot.addAndGet(command.size());
         updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
         applied.advance(entry.getIndex());
-        return CompletableFuture.completedFuture(Message.valueOf(UnsafeByteOperations.unsafeWrap(result)));
+        onChange.accept(entry.getIndex());
+        return result;
     }
 
     @Override
@@ -212,11 +213,12 @@ public final class WalnutStateMachine extends BaseStateMachine {
                 .build()
                 .toByteString()
                 .asReadOnlyByteBuffer();
+        onChange.accept(index);
     }
 
-    @Override
-    public CompletableFuture<Message> query(Message request) {
-        return CompletableFuture.completedFuture(Message.EMPTY);
+    /** Sets what is called with the index of each applied command and configuration. */
+    void onChange(LongConsumer listener) {
+        onChange = listener;
     }
 
     @Override
@@ -305,6 +307,11 @@ public final class WalnutStateMachine extends BaseStateMachine {
      * @throws IOException if the entry cannot be read or has no command
      */
     ByteBuffer readCommand(long lsn) throws IOException {
+        return readCommand(lsn, null);
+    }
+
+    /** With {@code release}, the result may be a view as of {@link Wal#borrow}. */
+    ByteBuffer readCommand(long lsn, @Nullable Consumer<Runnable> release) throws IOException {
         RaftServer.Division stock = stockLog;
         if (stock != null) {
             LogEntryProto entry = stock.getRaftLog().get(lsn);
@@ -313,7 +320,8 @@ public final class WalnutStateMachine extends BaseStateMachine {
                     .getLogData()
                     .asReadOnlyByteBuffer();
         }
-        return EntryBytes.command(damage.noticing(() -> wal().read(lsn)).payload())
+        return EntryBytes.command(
+                        damage.noticing(() -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release)))
                 .orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node.rpc;
 
+import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
@@ -9,6 +10,7 @@ import io.walnut.protocol.v1.AppendStreamResponse;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +26,9 @@ final class AppendStream implements StreamObserver<AppendRequest> {
     private final Errors errors;
     private final ServerCallStreamObserver<AppendStreamResponse> client;
     private final @Nullable Deadline deadline;
+
+    /** Completes when all requests so far have been passed on. Owned by {@link #onNext}. */
+    private CompletableFuture<?> aside = CompletableFuture.completedFuture(null);
 
     // Guarded by this.
     private final ArrayDeque<CompletableFuture<AppendStreamResponse>> unanswered = new ArrayDeque<>();
@@ -51,12 +56,25 @@ final class AppendStream implements StreamObserver<AppendRequest> {
 
     @Override
     public void onNext(AppendRequest request) {
-        CompletableFuture<AppendStreamResponse> response =
-                appends.append(request, deadline, this::takeNext).handle(this::response);
+        CompletableFuture<AppendStreamResponse> response = append(request).handle(this::response);
         synchronized (this) {
             unanswered.add(response);
         }
         CompletableFuture<?> _ = response.thenRun(this::answer);
+    }
+
+    /** Runs in the thread of the socket. A request that may have to wait goes to another thread, and later ones queue behind it. */
+    private CompletableFuture<AppendResponse> append(AppendRequest request) {
+        CompletableFuture<AppendResponse> answer =
+                aside.isDone() ? appends.appendAtOnce(request, deadline, this::takeNext) : null;
+        if (answer != null) {
+            return answer;
+        }
+        var passedOn = aside.handleAsync(
+                (_, _) -> appends.append(request, deadline, this::takeNext),
+                Context.current().fixedContextExecutor(Thread::startVirtualThread));
+        aside = passedOn;
+        return passedOn.thenCompose(Function.identity());
     }
 
     private AppendStreamResponse response(@Nullable AppendResponse ok, @Nullable Throwable failure) {

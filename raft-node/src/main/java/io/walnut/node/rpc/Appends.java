@@ -50,11 +50,37 @@ final class Appends {
      */
     CompletableFuture<AppendResponse> append(
             AppendRequest request, @Nullable Deadline callDeadline, Runnable admitted) {
+        return append(request, null, callDeadline, admitted);
+    }
+
+    /** Like {@link #append(AppendRequest, Deadline, Runnable)}, but does nothing and returns null if that could take a while. */
+    @Nullable
+    CompletableFuture<AppendResponse> appendAtOnce(
+            AppendRequest request, @Nullable Deadline callDeadline, Runnable admitted) {
+        Quotas.Use use = logs.find(logOf(request)).map(log -> use(request, log)).orElse(null);
+        return use == null || use.policy().codec() != 0 || quotas.applyTo(use)
+                ? null
+                : append(request, use, callDeadline, admitted);
+    }
+
+    private Quotas.Use use(AppendRequest request, LogInfo log) {
+        return new Quotas.Use(
+                log, logs.policy(log.id()), request.getBatch().getRecords().size());
+    }
+
+    private CompletableFuture<AppendResponse> append(
+            AppendRequest request, Quotas.@Nullable Use known, @Nullable Deadline callDeadline, Runnable admitted) {
         Timer.Context timer = metrics.append.time();
         Once once = new Once(admitted);
         CompletableFuture<AppendResponse> answer;
         try {
-            answer = logs.append(admit(List.of(request)).getFirst(), deadlineNanos(callDeadline), once);
+            if (known != null) {
+                logs.requireLeader();
+            }
+            AppendItem item = known != null
+                    ? item(request, known.log(), known.policy())
+                    : admit(List.of(request)).getFirst();
+            answer = logs.append(item, deadlineNanos(callDeadline), once);
         } catch (RequestException | ExecutionException | IllegalStateException e) {
             answer = CompletableFuture.failedFuture(e);
         }
@@ -71,15 +97,13 @@ final class Appends {
 
     /**
      * Finds the logs of the batches of one request, and checks the batches. Blocks while the request is ahead of a quota, or if this
-     * node must ask the leader whether a log exists. That blocks the thread of a stream, so later batches cannot overtake this one.
+     * node must ask the leader whether a log exists.
      */
     List<AppendItem> admit(List<AppendRequest> requests) throws RequestException, ExecutionException {
         List<Quotas.Use> uses = new ArrayList<>(requests.size());
         List<AppendItem> items = new ArrayList<>(requests.size());
         for (AppendRequest request : requests) {
-            LogInfo log = lookup.atLeader(logOf(request), Command.ANY_LOG);
-            uses.add(new Quotas.Use(
-                    log, logs.policy(log.id()), request.getBatch().getRecords().size()));
+            uses.add(use(request, lookup.atLeader(logOf(request), Command.ANY_LOG)));
         }
         quotas.admit(uses);
         for (int i = 0; i < requests.size(); i++) {

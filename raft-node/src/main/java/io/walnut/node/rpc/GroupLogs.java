@@ -1,10 +1,12 @@
 package io.walnut.node.rpc;
 
 import io.walnut.node.append.AppendBatcher;
+import io.walnut.node.append.EntryLog;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.logs.Page;
 import io.walnut.node.logs.Pages;
 import io.walnut.node.logs.Upkeep;
+import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
@@ -26,6 +28,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +36,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** Serves the named logs from this node's member of the Raft group. */
 public final class GroupLogs implements NodeLogs, AutoCloseable {
@@ -63,7 +69,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         this.startedMs = clock.millis();
         this.errors = new Errors(id -> clientAddress(config, id));
         this.batcher = new AppendBatcher<>(
-                this::appendEntry,
+                new Entries(),
                 new AppendBatcher.Bounds(
                         config.append().inFlightEntries(),
                         config.limits().entryBytes(),
@@ -114,9 +120,9 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
-    public Page read(LogInfo log, Pages.Query query) throws RequestException {
+    public Page read(LogInfo log, Pages.Query query, Consumer<Runnable> release) throws RequestException {
         try {
-            return pages.read(log.id(), query).orElseThrow(() -> gone(log, query.fromOffset()));
+            return view.pages(release).read(log.id(), query).orElseThrow(() -> gone(log, query.fromOffset()));
         } catch (Pages.UnreadableException e) {
             throw unreadable(log, query.fromOffset(), e);
         }
@@ -252,23 +258,37 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         });
     }
 
-    private CompletableFuture<List<Result.AppendOutcome>> appendEntry(List<AppendItem> batches) {
-        var timer = metrics.entry.time();
-        return submit(new Command.Append(clock.millis(), batches)).thenApply(result -> {
-            timer.stop();
-            return ((Result.Appends) result).outcomes();
-        });
+    private final class Entries implements EntryLog<Result.AppendOutcome> {
+        @Override
+        public CompletableFuture<List<Result.AppendOutcome>> append(
+                List<AppendItem> batches, @Nullable AppendTrace trace) {
+            var timer = metrics.entry.time();
+            return submit(new Command.Append(clock.millis(), batches), bytes -> group.stage(bytes, trace))
+                    .thenApply(result -> {
+                        timer.stop();
+                        return ((Result.Appends) result).outcomes();
+                    });
+        }
+
+        @Override
+        public void sync() {
+            group.sync();
+        }
+    }
+
+    private CompletableFuture<Result> submit(Command command) {
+        return submit(command, group::submit);
     }
 
     /** The future fails if some nodes may not know the command, or if it is rejected as a whole. */
-    private CompletableFuture<Result> submit(Command command) {
+    private CompletableFuture<Result> submit(Command command, Function<ByteBuffer, CompletableFuture<Applied>> log) {
         if (view.version() < command.stateVersion()) {
             return CompletableFuture.failedFuture(
                     RequestException.of(
                             ErrorCode.ERROR_CODE_UNAVAILABLE,
                             "not every node is known to support this: start all nodes, and upgrade those with an older version"));
         }
-        return group.submit(command.encode()).thenApply(GroupLogs::decode);
+        return log.apply(command.encode()).thenApply(GroupLogs::decode);
     }
 
     private static Result decode(Applied applied) {

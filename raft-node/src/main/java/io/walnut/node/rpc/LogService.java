@@ -64,8 +64,11 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     private final BoundedWait wait;
     private final LogLookup lookup;
     private final Quotas quotas;
+    private final boolean hasSockets;
 
-    LogService(NodeLogs logs, NodeConfig config, Errors errors, Quotas quotas, NodeMetrics metrics) {
+    LogService(
+            NodeLogs logs, NodeConfig config, Errors errors, Quotas quotas, NodeMetrics metrics, boolean hasSockets) {
+        this.hasSockets = hasSockets;
         this.quotas = quotas;
         this.logs = logs;
         this.wait = new BoundedWait(config.append().timeout());
@@ -299,9 +302,9 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         // In a separate thread, because gRPC runs the handlers below only after this method has returned.
         Context context = Context.current();
         Thread thread = Thread.ofVirtual().name("read").unstarted(context.wrap(() -> {
-            try {
+            try (ReadSession session = new ReadSession(logs, client, quotas, metrics, hasSockets)) {
                 quotas.admit(List.of());
-                work.run(new ReadSession(logs, client, quotas, metrics));
+                work.run(session);
             } catch (Exception | Error e) { // nobody else would end the call
                 if (!client.isCancelled()) {
                     client.onError(errors.status(e));

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
 /**
@@ -39,9 +40,10 @@ public interface NodeLogs {
      * Reads a page of a log. The bytes are verified.
      *
      * @param log the log as it was when the call began
+     * @param release takes the tasks that the caller must run when it no longer needs the page, or after a failure
      * @throws RequestException if the log was deleted meanwhile, or the offset was trimmed; contains the current bounds then
      */
-    Page read(LogInfo log, Pages.Query query) throws RequestException;
+    Page read(LogInfo log, Pages.Query query, Consumer<Runnable> release) throws RequestException;
 
     /**
      * Says why this node's view may be stale, as the predicate of a sentence about the node. Empty while it keeps up with its

@@ -61,6 +61,13 @@ final class Quotas implements ServerInterceptor {
         return Contexts.interceptCall(Context.current().withValue(CLIENT, client), call, headers, next);
     }
 
+    /** Whether {@link #admit} has anything to count. */
+    boolean applyTo(Use use) {
+        return !limits.equals(NodeConfig.ClientQuota.NONE)
+                || use.policy.maxAppendsPerSecond() > 0
+                || use.policy.maxBytesPerSecond() > 0;
+    }
+
     /** Counts a request of the current client, with the batches that it appends. A refused request costs nothing. */
     void admit(List<Use> uses) throws RequestException {
         String client = CLIENT.get();

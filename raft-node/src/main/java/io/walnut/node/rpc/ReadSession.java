@@ -1,7 +1,9 @@
 package io.walnut.node.rpc;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.ServerCallStreamObserver;
+import io.walnut.node.logs.CatchUpPace;
 import io.walnut.node.logs.Page;
 import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
@@ -15,29 +17,50 @@ import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.TailRequest;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One read or tail call. It runs in its own virtual thread, which parks while the client does not read, so it holds only one
- * message in memory besides those in the transport. The gRPC callbacks for readiness and cancellation unpark the thread.
+ * One read or tail call. It runs in its own virtual thread, which parks while the client does not read, so it holds no
+ * message besides those in the transport. The gRPC callbacks for readiness and cancellation unpark the thread.
  */
-final class ReadSession {
-    private static final long MESSAGE_BYTES = 1L << 20;
+final class ReadSession implements AutoCloseable {
+    /** Room for a usual entry of a busy log, and small enough to stay in the caches of a processor. */
+    private static final long MESSAGE_BYTES = 600 << 10;
+
     private static final long SHORTEST_BEAT_MS = 500;
 
     private final NodeLogs logs;
     private final ServerCallStreamObserver<ReadResponse> client;
     private final NodeMetrics metrics;
     private final Quotas quotas;
+    /** Whether gRPC has copied a message when it has taken it. Inside one process, the client gets the same object. */
+    private final boolean hasSocket;
+    /** Release the segments of the current page. */
+    private final List<Runnable> borrowed = new ArrayList<>();
+
     private @Nullable Filter filter;
     private boolean acceptsGaps;
+    private final CatchUpPace pace = new CatchUpPace(Runtime.getRuntime().availableProcessors());
+    // When the current page was begun.
+    private long pageFrom;
+    private long pageNanos;
+    private long pageApplied;
+
     private long beatNanos; // 0: the client does not want heartbeats
     private volatile long sentNanos;
 
-    ReadSession(NodeLogs logs, ServerCallStreamObserver<ReadResponse> client, Quotas quotas, NodeMetrics metrics) {
+    ReadSession(
+            NodeLogs logs,
+            ServerCallStreamObserver<ReadResponse> client,
+            Quotas quotas,
+            NodeMetrics metrics,
+            boolean hasSocket) {
+        this.hasSocket = hasSocket;
         this.quotas = quotas;
         this.logs = logs;
         this.client = client;
@@ -73,11 +96,17 @@ final class ReadSession {
 
     /** The page is empty at the end of the log, and while the client is over its quota: it then learns that the node is there. */
     private Page page(LogInfo log, long from, long maxRecords, long maxBytes) throws RequestException {
-        if (from >= log.endOffset() || !quotas.mayRead()) {
+        pageFrom = from;
+        pageApplied = logs.appliedIndex();
+        // Waits first, so that a client that does not read holds no page and no segment.
+        if (from >= log.endOffset() || !awaitReady() || !quotas.mayRead()) {
             return Page.empty(from);
         }
+        pageNanos = System.nanoTime();
         Page page = logs.read(
-                log, new Pages.Query(from, log.endOffset(), maxRecords, Math.min(MESSAGE_BYTES, maxBytes), filter));
+                log,
+                new Pages.Query(from, log.endOffset(), maxRecords, Math.min(MESSAGE_BYTES, maxBytes), filter),
+                borrowed::add);
         quotas.read(page.bytes());
         if (acceptsGaps || page.compacted().size() == 0) {
             return page;
@@ -119,6 +148,9 @@ final class ReadSession {
             if ((advanced || !sentEnd || now.sealed() || isBeatDue()) && !send(now, page, atEnd)) {
                 return;
             }
+            if (client.isCancelled()) {
+                return;
+            }
             sentEnd = atEnd;
             if (atEnd && now.sealed()) {
                 client.onCompleted();
@@ -140,9 +172,6 @@ final class ReadSession {
             }
             if (waiters.isClosed()) {
                 throw RequestException.of(ErrorCode.ERROR_CODE_UNAVAILABLE, "this node is stopping");
-            }
-            if (client.isCancelled()) {
-                return;
             }
         }
     }
@@ -166,11 +195,8 @@ final class ReadSession {
     /** Waits until the client is ready, and sends one message. Returns false if the client has cancelled the call. */
     @SuppressWarnings("ThreadPriorityCheck")
     private boolean send(LogInfo log, Page page, boolean atEnd) {
-        while (!client.isReady()) {
-            if (client.isCancelled()) {
-                return false;
-            }
-            LockSupport.park(this);
+        if (borrowed.isEmpty() && !awaitReady()) {
+            return false;
         }
         ReadResponse.Builder message = ReadResponse.newBuilder();
         for (Page.Run run : page.runs()) {
@@ -178,7 +204,10 @@ final class ReadSession {
                     .setBaseOffset(run.baseOffset())
                     .setTimestampMs(run.timestampMs())
                     .setBatch(EncodedBatch.newBuilder()
-                            .setRecords(UnsafeByteOperations.unsafeWrap(run.bytes()))
+                            .setRecords(
+                                    hasSocket || !run.bytes().isDirect()
+                                            ? UnsafeByteOperations.unsafeWrap(run.bytes())
+                                            : ByteString.copyFrom(run.bytes().duplicate()))
                             .setCount(run.count())
                             .setCrc32C(run.crc32c())));
         }
@@ -194,11 +223,43 @@ final class ReadSession {
                 .setLogId(log.id())
                 .setBeats(beatNanos > 0)
                 .build());
+        close();
         sentNanos = System.nanoTime();
         metrics.readBytes.inc(page.bytes());
         metrics.readRecords.inc(page.recordsFrom(0));
         // Virtual threads are not preempted, and a fast reader would keep appends from its carrier.
         Thread.yield();
+        if (!atEnd) {
+            giveWay(log, page);
+        }
         return !client.isCancelled();
+    }
+
+    private void giveWay(LogInfo log, Page page) {
+        long end = logs.find(log.name()).orElse(log).endOffset();
+        long nanos = pace.pauseNanos(
+                pageFrom, page.nextOffset(), end, sentNanos - pageNanos, logs.appliedIndex() > pageApplied);
+        try {
+            TimeUnit.NANOSECONDS.sleep(nanos);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Returns false if the client has cancelled the call. */
+    private boolean awaitReady() {
+        while (!client.isReady()) {
+            if (client.isCancelled()) {
+                return false;
+            }
+            LockSupport.park(this);
+        }
+        return true;
+    }
+
+    @Override
+    public void close() {
+        borrowed.forEach(Runnable::run);
+        borrowed.clear();
     }
 }

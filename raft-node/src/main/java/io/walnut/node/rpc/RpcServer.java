@@ -1,7 +1,10 @@
 package io.walnut.node.rpc;
 
+import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallExecutorSupplier;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
@@ -16,6 +19,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -39,9 +43,11 @@ public final class RpcServer implements AutoCloseable {
     private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, ServerBuilder<?> transport) {
         Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
         Quotas quotas = new Quotas(config.quota(), metrics);
-        this.logService = new LogService(logs, config, errors, quotas, metrics);
+        boolean hasSockets = transport instanceof NettyServerBuilder;
+        this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);
         this.server = transport
-                .executor(handlers)
+                .directExecutor()
+                .callExecutor(new CallThreads(hasSockets))
                 .addService(logService)
                 .intercept(quotas)
                 .addService(new ClusterService(logs))
@@ -49,6 +55,23 @@ public final class RpcServer implements AutoCloseable {
                 .addService(ProtoReflectionServiceV1.newInstance())
                 .build();
         serving(false);
+    }
+
+    /** Streams of appends never block, and stay in the thread of their socket. Other calls get a virtual thread. */
+    private final class CallThreads implements ServerCallExecutorSupplier {
+        private final boolean hasSockets;
+
+        CallThreads(boolean hasSockets) {
+            this.hasSockets = hasSockets;
+        }
+
+        @Override
+        public <Q, R> Executor getExecutor(ServerCall<Q, R> call, Metadata headers) {
+            return hasSockets
+                            && "AppendStream".equals(call.getMethodDescriptor().getBareMethodName())
+                    ? Runnable::run
+                    : handlers;
+        }
     }
 
     /**

@@ -25,7 +25,11 @@ final class TailWaiters implements AutoCloseable {
         this.logs = logs;
         this.lookEveryNanos = electionTimeout.toNanos();
         this.waker = Thread.ofPlatform().daemon().name("tail-waker").unstarted(this::run);
-        this.listener = _ -> LockSupport.unpark(waker);
+        this.listener = _ -> {
+            if (!waiters.isEmpty()) {
+                LockSupport.unpark(waker);
+            }
+        };
         waker.start();
         logs.addAppliedListener(listener);
     }

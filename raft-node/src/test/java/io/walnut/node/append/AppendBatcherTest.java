@@ -3,7 +3,9 @@ package io.walnut.node.append;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.util.concurrent.MoreExecutors;
 import io.walnut.node.append.AppendRefusedException.Reason;
+import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
@@ -39,9 +41,10 @@ class AppendBatcherTest {
         final List<CompletableFuture<List<Long>>> futures = new CopyOnWriteArrayList<>();
 
         private @Nullable Error planted;
+        volatile int synced;
 
         @Override
-        public CompletableFuture<List<Long>> append(List<AppendItem> batches) {
+        public CompletableFuture<List<Long>> append(List<AppendItem> batches, @Nullable AppendTrace trace) {
             Error error = planted;
             planted = null;
             if (error != null) {
@@ -51,6 +54,11 @@ class AppendBatcherTest {
             futures.add(future);
             entries.add(batches);
             return future;
+        }
+
+        @Override
+        public void sync() {
+            synced = entries.size();
         }
 
         void apply(int entry) {
@@ -66,7 +74,7 @@ class AppendBatcherTest {
     }
 
     private AppendBatcher<Long> batcher(AppendBatcher.Bounds bounds) {
-        return new AppendBatcher<>(log, bounds, new NodeMetrics(), now::get);
+        return new AppendBatcher<>(log, bounds, new NodeMetrics(), now::get, MoreExecutors.newDirectExecutorService());
     }
 
     private static AppendItem batch(long sequence, int bytes) {
@@ -102,8 +110,9 @@ class AppendBatcherTest {
     }
 
     @Test
-    void loneAppendGoesAtOnceInTheCallersThread() {
+    void loneAppendIsPassedOnAndSyncedAtOnce() {
         CompletableFuture<Long> answer = append(7, 10);
+        assertThat(log.synced).isEqualTo(1);
 
         assertThat(log.entries).hasSize(1);
         log.apply(0);
@@ -250,7 +259,7 @@ class AppendBatcherTest {
         int each = 2_000;
         List<List<AppendItem>> entries = new ArrayList<>();
         AppendBatcher<Long> contended = new AppendBatcher<>(
-                batches -> {
+                (batches, _) -> {
                     entries.add(batches); // one thread at a time, or this list breaks
                     List<Long> results =
                             batches.stream().map(AppendItem::sequence).toList();

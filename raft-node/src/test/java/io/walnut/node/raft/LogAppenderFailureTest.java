@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -13,16 +14,12 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.apache.ratis.grpc.server.GrpcServicesImpl;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -67,7 +64,7 @@ class LogAppenderFailureTest {
 
     @AfterEach
     void stop() throws Exception {
-        CodeInjectionForTesting.remove(GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST);
+        CodeInjectionForTesting.remove("walnut.send-entries");
         cluster.close();
     }
 
@@ -77,12 +74,12 @@ class LogAppenderFailureTest {
         cluster.awaitEqual();
         assertThat(cluster.node(leader).takeSnapshot()).isPositive();
         AtomicInteger failures = new AtomicInteger();
-        CodeInjectionForTesting.put(GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST, (_, _, arguments) -> {
+        CodeInjectionForTesting.put("walnut.send-entries", (_, _, arguments) -> {
             if (arguments[0] instanceof AppendEntriesRequestProto request
                     && request.getEntriesCount() > 0
                     && request.getServerRequest().getReplyId().toStringUtf8().equals(first)
                     && failures.getAndIncrement() == 0) {
-                throw new AssertionError("planted"); // Ratis replaces an appender after any Throwable
+                throw new AssertionError("planted");
             }
             return false;
         });
@@ -113,7 +110,7 @@ class LogAppenderFailureTest {
 
         int before = count(heartbeats, first);
         await("heartbeats", () -> count(heartbeats, first) >= before + 3);
-        // The follower keeps the last request of each stream in memory.
+
         assertThat(count(streams, first)).as("streams from the leader").isLessThan(10);
 
         overwrite('x');
@@ -142,27 +139,19 @@ class LogAppenderFailureTest {
         counters.computeIfAbsent(member, _ -> new AtomicInteger()).incrementAndGet();
     }
 
-    private ServerInterceptor counting(String member) {
-        return new ServerInterceptor() {
-            @Override
-            public <Q, R> ServerCall.Listener<Q> interceptCall(
-                    ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-                String method = call.getMethodDescriptor().getBareMethodName();
-                if ("appendEntries".equals(method)) {
-                    increment(streams, member);
-                } else if ("installSnapshot".equals(method)) {
-                    increment(snapshots, member);
-                }
-                return new SimpleForwardingServerCallListener<>(next.startCall(call, headers)) {
-                    @Override
-                    public void onMessage(Q message) {
-                        if (message instanceof AppendEntriesRequestProto request && request.getEntriesCount() == 0) {
-                            increment(heartbeats, member);
-                        }
-                        super.onMessage(message);
-                    }
-                };
+    private PeerCall.Interceptor counting(String member) {
+        Set<Long> connections = ConcurrentHashMap.newKeySet();
+        return (call, next) -> {
+            if (connections.add(call.connection())) {
+                increment(streams, member);
             }
+            if (call.request() instanceof InstallSnapshotRequestProto) {
+                increment(snapshots, member);
+            }
+            if (call.request() instanceof AppendEntriesRequestProto request && request.getEntriesCount() == 0) {
+                increment(heartbeats, member);
+            }
+            return next.handle(call);
         };
     }
 }

@@ -4,6 +4,7 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LeaderNote;
 import io.walnut.node.raft.vote.Promise;
@@ -16,14 +17,12 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,7 +56,7 @@ class LostEntriesTest {
     }
 
     /** Counts how often a member is asked for its vote, and listens to what leaders tell it. */
-    private final class Polls implements ServerInterceptor {
+    private final class Polls implements PeerCall.Interceptor {
         private final String member;
         private final AtomicInteger asked;
 
@@ -67,22 +66,15 @@ class LostEntriesTest {
         }
 
         @Override
-        public <Q, R> ServerCall.Listener<Q> interceptCall(
-                ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-            if ("requestVote".equals(call.getMethodDescriptor().getBareMethodName())) {
+        public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+            if (call.request() instanceof RequestVoteRequestProto) {
                 asked.incrementAndGet();
+            } else if (call.request() instanceof AppendEntriesRequestProto request) {
+                LeaderNote.of(request)
+                        .map(LeaderNote::remembered)
+                        .ifPresent(entry -> remembered.put(member, entry.getIndex()));
             }
-            return new SimpleForwardingServerCallListener<>(next.startCall(call, headers)) {
-                @Override
-                public void onMessage(Q message) {
-                    if (message instanceof AppendEntriesRequestProto request) {
-                        LeaderNote.of(request)
-                                .map(LeaderNote::remembered)
-                                .ifPresent(entry -> remembered.put(member, entry.getIndex()));
-                    }
-                    super.onMessage(message);
-                }
-            };
+            return next.handle(call);
         }
     }
 

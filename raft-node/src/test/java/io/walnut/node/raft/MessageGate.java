@@ -1,18 +1,12 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
-import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
 
 /** Cuts one member of a cluster off, and holds back what the others answer to one member's appends. Thread-safe. */
@@ -68,50 +62,19 @@ final class MessageGate {
     }
 
     /** To stand before the port of this member. */
-    ServerInterceptor of(String member) {
-        return new ServerInterceptor() {
-            @Override
-            public <Q, R> ServerCall.Listener<Q> interceptCall(
-                    ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-                Answers<Q, R> answers = new Answers<>(call);
-                return new SimpleForwardingServerCallListener<>(next.startCall(answers, headers)) {
-                    @Override
-                    public void onMessage(Q message) {
-                        if (isLost(sender(message), member)) {
-                            call.request(1);
-                        } else {
-                            if (message instanceof AppendEntriesRequestProto) {
-                                answers.to = sender(message);
-                            }
-                            super.onMessage(message);
-                        }
-                    }
-                };
+    PeerCall.Interceptor of(String member) {
+        return (call, next) -> {
+            CompletableFuture<MessageLite> answer = new CompletableFuture<>();
+            if (!isLost(call.from(), member)) {
+                var _ = next.handle(call)
+                        .whenComplete((reply, failure) ->
+                                answer(call.request() instanceof AppendEntriesRequestProto ? call.from() : null, () -> {
+                                    boolean _ = failure == null
+                                            ? answer.complete(reply)
+                                            : answer.completeExceptionally(failure);
+                                }));
             }
+            return answer;
         };
-    }
-
-    private final class Answers<Q, R> extends SimpleForwardingServerCall<Q, R> {
-        /** Whose appends these are; null for other calls. */
-        private volatile @Nullable String to;
-
-        Answers(ServerCall<Q, R> call) {
-            super(call);
-        }
-
-        @Override
-        public void sendMessage(R message) {
-            answer(to, () -> super.sendMessage(message));
-        }
-    }
-
-    private static @Nullable String sender(Object message) {
-        RaftRpcRequestProto request = switch (message) {
-            case AppendEntriesRequestProto append -> append.getServerRequest();
-            case RequestVoteRequestProto vote -> vote.getServerRequest();
-            case ReadIndexRequestProto read -> read.getServerRequest();
-            default -> null;
-        };
-        return request == null ? null : request.getRequestorId().toStringUtf8();
     }
 }

@@ -10,6 +10,7 @@ import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.log.WalRaftLogTest;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalCorruptException;
@@ -28,11 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -178,19 +175,13 @@ class RaftGroupNodeTest {
     }
 
     /** Hands on what comes in a thread of its own, as who holds messages up does. */
-    private static final class Postman implements ServerInterceptor {
+    private static final class Postman implements PeerCall.Interceptor {
         private final AtomicInteger seen = new AtomicInteger();
 
         @Override
-        public <Q, R> ServerCall.Listener<Q> interceptCall(
-                ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-            return new SimpleForwardingServerCallListener<>(next.startCall(call, headers)) {
-                @Override
-                public void onMessage(Q message) {
-                    seen.incrementAndGet();
-                    CompletableFuture.runAsync(() -> super.onMessage(message)).join();
-                }
-            };
+        public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+            seen.incrementAndGet();
+            return CompletableFuture.supplyAsync(() -> next.handle(call)).join();
         }
     }
 

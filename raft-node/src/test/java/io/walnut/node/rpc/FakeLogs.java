@@ -31,6 +31,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +51,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     private long lastId;
 
     FakeLogs(AppendBatcher.Bounds bounds) {
-        batcher = new AppendBatcher<>(this::entry, bounds, new NodeMetrics());
+        batcher = new AppendBatcher<>((batches, _) -> entry(batches), bounds, new NodeMetrics());
     }
 
     void setLeader(boolean leads) {
@@ -158,7 +159,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
-    public synchronized Page read(LogInfo log, Pages.Query query) {
+    public synchronized Page read(LogInfo log, Pages.Query query, Consumer<Runnable> release) {
         long fromOffset = query.fromOffset();
         long maxRecords = Math.min(query.maxRecords(), query.toOffset() - fromOffset);
         long next = fromOffset;

@@ -91,7 +91,10 @@ class GroupLogsTest {
     private ErrorDetail failureOfRead(LogInfo log, long offset) {
         RequestException failure = catchThrowableOfType(
                 RequestException.class,
-                () -> logs.read(log, new Pages.Query(offset, log.endOffset(), Long.MAX_VALUE, Long.MAX_VALUE, null)));
+                () -> logs.read(
+                        log,
+                        new Pages.Query(offset, log.endOffset(), Long.MAX_VALUE, Long.MAX_VALUE, null),
+                        Runnable::run));
         return Objects.requireNonNull(failure).detail();
     }
 

@@ -1,5 +1,7 @@
 package io.walnut.node.raft.log;
 
+import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.metrics.AppendTraces;
 import io.walnut.node.raft.log.VisibleEntries.Bounds;
 import io.walnut.wal.DurableListener;
 import io.walnut.wal.Wal;
@@ -10,12 +12,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The last entry that is durable, and the futures of later ones. When entries become durable, first the index moves, then the
  * division is told, which lets a leader count itself, and then the futures complete. Thread-safe.
  */
 final class FlushIndex {
+    private static final Logger LOG = LoggerFactory.getLogger(FlushIndex.class);
     /** Not the common pool, whose few threads others may block. */
     private static final Executor ASIDE = Thread::startVirtualThread;
 
@@ -23,6 +29,10 @@ final class FlushIndex {
     private final VisibleEntries visible;
     private final Runnable commitEvent;
     private final PendingWrites pending = new PendingWrites();
+    final AppendTraces traces = new AppendTraces();
+    /** The thread that is in {@link #sync}, and tells the division itself. */
+    private volatile @Nullable Thread syncing;
+
     private boolean shrinking; // guarded by this
     private volatile long index = RaftLog.INVALID_LOG_INDEX; // changed with this locked
 
@@ -48,6 +58,22 @@ final class FlushIndex {
             pending.completeUpTo(index);
         }
         return future;
+    }
+
+    /** See {@link WalRaftLog#sync}. */
+    void sync() {
+        syncing = Thread.currentThread();
+        try {
+            long end = wal.endLsn();
+            if (wal.durableLsn() < end) {
+                wal.awaitDurable(end - 1);
+            }
+        } catch (WalException e) {
+            // A truncation or the close has synced everything, or the listener hears of the failure.
+            LOG.debug("a sync was not completed", e);
+        } finally {
+            syncing = null;
+        }
     }
 
     /** Moves with the WAL from now on. */
@@ -76,11 +102,14 @@ final class FlushIndex {
             if (durable <= index) {
                 return;
             }
+            traces.reached(AppendTrace.Step.LOCAL_SYNC, durable);
             index = durable;
             completion = pending.takeUpTo(durable); // taken here, because later entries may wait under the same indexes
         }
         try {
-            commitEvent.run();
+            if (!Thread.currentThread().equals(syncing)) {
+                commitEvent.run();
+            }
         } finally {
             completion.run();
         }

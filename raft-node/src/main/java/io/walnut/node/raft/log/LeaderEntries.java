@@ -6,8 +6,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -23,10 +21,6 @@ import org.slf4j.LoggerFactory;
  */
 final class LeaderEntries {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderEntries.class);
-
-    /** A leader repeats refused entries as soon as it hears of the refusal. */
-    private static final Executor REFUSAL_DELAY =
-            CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS, Thread::startVirtualThread);
 
     /** The log that the entries go to. */
     interface Target {
@@ -83,7 +77,7 @@ final class LeaderEntries {
     private boolean isDeposed(@Nullable LeaderRequest request) {
         // Waits for a vote in progress, which does not take these entries into account.
         return request != null
-                && division.lock().holding(() -> division.currentTerm().getAsLong()) > request.term();
+                && division.lock().holding(() -> division.currentTerm().getAsLong()) > request.term;
     }
 
     private CompletableFuture<Long> refusal(@Nullable LeaderRequest request) {
@@ -95,7 +89,7 @@ final class LeaderEntries {
     private Optional<CompletableFuture<Long>> take(
             List<LogEntryProto> entries, @Nullable LeaderRequest request, boolean mayTruncate) {
         try (AutoCloseableLock _ = target.writeLock()) {
-            if (request != null && request.previous() != null && visible.contradict(request.previous())) {
+            if (request != null && request.previous != null && visible.contradict(request.previous)) {
                 return Optional.of(CompletableFuture.failedFuture(new IOException(name + ": the entry before those of "
                         + request + " was truncated meanwhile; the log ends at " + visible.lastTermIndex())));
             }
@@ -127,9 +121,7 @@ final class LeaderEntries {
                 refusing = true;
                 LOG.warn("{}: accepts no entries from {} on: {}", name, visible.last() + 1, e.getMessage());
             }
-            CompletableFuture<Long> refused = new CompletableFuture<>();
-            REFUSAL_DELAY.execute(() -> refused.completeExceptionally(withoutStackTrace(e)));
-            return Optional.of(refused);
+            return Optional.of(CompletableFuture.failedFuture(e));
         }
     }
 
@@ -157,16 +149,6 @@ final class LeaderEntries {
                     e.getMessage());
             return LogEntryProto.newBuilder().setIndex(index).build();
         }
-    }
-
-    /**
-     * Ratis sends the whole exception in headers of at most 8 KiB. If it is larger, the leader does not learn which request
-     * failed.
-     */
-    private static IOException withoutStackTrace(WalStorageFullException e) {
-        IOException bare = new IOException(e.getMessage());
-        bare.setStackTrace(new StackTraceElement[0]);
-        return bare;
     }
 
     /** Returns how many of the entries, from the first on, are in the log. */

@@ -4,7 +4,6 @@ import io.walnut.node.raft.vote.LeaderNote;
 import io.walnut.node.raft.vote.PromiseKeeper;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -74,17 +73,17 @@ public final class PromisedEntries implements PromiseKeeper.Log {
     }
 
     /** Adds a {@link LeaderNote} to a request for a follower. */
-    public AppendEntriesRequestProto withNote(AppendEntriesRequestProto request, FollowerInfo follower) {
+    public AppendEntriesRequestProto withNote(
+            AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched) {
         PromiseKeeper promises = keeper;
         try {
             TermIndex last = visible.lastTermIndex();
             if (promises == null || last == null) {
                 return request;
             }
-            return promises.noteFor(follower.getId().toString(), visible.termIndex(follower.getMatchIndex()), last)
-                    .addTo(request);
+            return promises.noteFor(follower, matched, last).addTo(request);
         } catch (IllegalStateException e) {
-            LOG.debug("{}: no note for {}, because a term cannot be read", name, follower.getId(), e);
+            LOG.debug("{}: no note for {}, because a term cannot be read", name, follower, e);
             return request;
         }
     }

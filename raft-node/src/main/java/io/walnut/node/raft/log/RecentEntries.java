@@ -9,8 +9,12 @@ import org.jspecify.annotations.Nullable;
  * from it. It always holds the newest entry, whatever its size. One thread at a time writes; any thread reads without a lock.
  */
 final class RecentEntries {
+    private static final long SPARE_BYTES = 1 << 20;
+    private static final int SPARE_ENTRIES = 128;
+
     private final AtomicReferenceArray<@Nullable LogEntryProto> slots;
     private final int mask;
+    private volatile long applied = -1;
     private final long maxBytes;
 
     // Owned by the writer. Invariant: exactly the entries in [first, end) are held.
@@ -31,11 +35,21 @@ final class RecentEntries {
     void put(LogEntryProto entry) {
         long index = entry.getIndex();
         bytes += entry.getSerializedSize();
-        while (first < index && (bytes > maxBytes || index - first > mask)) {
+        while (first < index && (bytes > maxBytes || index - first > mask || isSpare(index))) {
             drop(first++);
         }
         slots.set((int) index & mask, entry);
         end = index + 1;
+    }
+
+    /** Notes that entries up to this index are applied. Any thread may call it. */
+    void applied(long index) {
+        applied = index;
+    }
+
+    /** The garbage collector copies what is held here while all threads wait, so only a few applied entries stay, for a slower follower. */
+    private boolean isSpare(long newest) {
+        return first <= applied && (bytes > SPARE_BYTES || newest - first > SPARE_ENTRIES);
     }
 
     /** Forgets the entries from {@code index} on; the next put is at {@code index}. */

@@ -91,8 +91,9 @@ final class VisibleEntries {
      * Hands the next entry to the WAL and makes it visible.
      *
      * @param batch any batch, which is overwritten
+     * @param staged whether the caller syncs it
      */
-    void append(LogEntryProto entry, Batch batch) throws WalException {
+    void append(LogEntryProto entry, Batch batch, boolean staged) throws WalException {
         Bounds old = bounds;
         long index = entry.getIndex();
         if (index != old.last + 1) {
@@ -101,7 +102,7 @@ final class VisibleEntries {
         long tag = EntryTag.of(entry);
         batch.clear();
         batch.add(tag, entry.getSerializedSize(), target -> EntryBytes.encode(entry, target));
-        long lsn = wal.enqueue(batch);
+        long lsn = staged ? wal.stage(batch) : wal.enqueue(batch);
         if (lsn != index) {
             throw new MisplacedException(name + ": entry " + index + " was given LSN " + lsn);
         }
@@ -130,6 +131,17 @@ final class VisibleEntries {
 
     long last() {
         return bounds.last;
+    }
+
+    /** Returns the entry if it is in memory. */
+    @Nullable
+    LogEntryProto cached(long index) {
+        return recent.get(index);
+    }
+
+    /** See {@link RecentEntries#applied}. */
+    void applied(long index) {
+        recent.applied(index);
     }
 
     /** Returns the entry, or null if there is none. A purged entry is found for as long as the WAL has it. */

@@ -2,6 +2,7 @@ package io.walnut.node.raft.log;
 
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.log.VisibleEntries.Bounds;
+import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -17,13 +18,11 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.metrics.RaftLogMetricsBase;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.server.raftlog.LogEntryHeader;
-import org.apache.ratis.server.raftlog.RaftLogBase;
-import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.statemachine.TransactionContext;
@@ -47,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * <p>Threads: {@code append}, {@code truncate}, {@code purge} and {@code onSnapshotInstalled} exclude each other by the write
  * lock of the base class. Reads take no lock. If the WAL has too much in flight, appends block.
  */
-public final class WalRaftLog extends RaftLogBase {
+public final class WalRaftLog extends ReadableLog {
     private static final Logger LOG = LoggerFactory.getLogger(WalRaftLog.class);
 
     private final RaftLogSeam.Division division;
@@ -60,8 +59,6 @@ public final class WalRaftLog extends RaftLogBase {
     private final AtomicBoolean closed = new AtomicBoolean();
     private final Trimmer trimmer;
     private final CatchingUp catchingUp;
-    private final VisibleEntries visible; // changed by the holder of the write lock
-    private final FlushIndex flushed;
     private final LogStart start;
     private final LeaderEntries leaderEntries;
     private final PromisedEntries promised;
@@ -74,15 +71,13 @@ public final class WalRaftLog extends RaftLogBase {
             Wal wal,
             SnapshotSource snapshots,
             Damage damage) {
-        super(division.memberId(), division.snapshotIndex(), properties);
+        super(division, properties, wal, damage);
         this.division = division;
         this.storage = storage;
         this.votes = votes;
         this.wal = wal;
         this.snapshots = snapshots;
         this.metrics = new RaftLogMetricsBase(division.memberId());
-        this.visible = new VisibleEntries(getName(), wal, damage);
-        this.flushed = new FlushIndex(wal, visible, division.commitEvent());
         this.start = new LogStart(wal, snapshots, visible);
         this.leaderEntries = new LeaderEntries(getName(), division, visible, flushed, new TargetOfLeader());
         this.promised = new PromisedEntries(
@@ -135,8 +130,13 @@ public final class WalRaftLog extends RaftLogBase {
 
     @Override
     protected CompletableFuture<Long> appendEntryImpl(LogEntryProto entry, @Nullable TransactionContext context) {
+        RaftClientRequest request = context == null ? null : context.getClientRequest();
+        Submission submission = request != null && request.getMessage() instanceof Submission own ? own : null;
+        if (submission != null) {
+            traces().add(entry.getIndex(), submission.trace());
+        }
         try {
-            return write(List.of(entry));
+            return write(List.of(entry), submission != null && submission.isStaged());
         } catch (WalStorageFullException e) {
             fail(e); // Ratis relies on a leader's own append
             return CompletableFuture.failedFuture(e);
@@ -146,6 +146,14 @@ public final class WalRaftLog extends RaftLogBase {
     @Override
     protected List<CompletableFuture<Long>> appendImpl(List<LogEntryProto> entries) {
         return List.of(leaderEntries.append(entries));
+    }
+
+    /**
+     * Makes all entries durable in the calling thread, which must hold no lock. No other thread writes those of a staged
+     * {@link Submission} or of a {@link LeaderRequest}. Afterwards the caller must let a leader commit.
+     */
+    public void sync() {
+        flushed.sync();
     }
 
     /** Whether the last entries of a leader came with what is needed to check them again. For tests. */
@@ -161,7 +169,7 @@ public final class WalRaftLog extends RaftLogBase {
 
         @Override
         public CompletableFuture<Long> write(List<LogEntryProto> entries) throws WalStorageFullException {
-            return WalRaftLog.this.write(entries);
+            return WalRaftLog.this.write(entries, LeaderRequest.running() != null);
         }
 
         @Override
@@ -190,13 +198,13 @@ public final class WalRaftLog extends RaftLogBase {
      * @throws WalStorageFullException if there is no room for an entry. It and those after it are not in the log and were never
      *     visible
      */
-    private CompletableFuture<Long> write(List<LogEntryProto> entries) throws WalStorageFullException {
+    private CompletableFuture<Long> write(List<LogEntryProto> entries, boolean staged) throws WalStorageFullException {
         try (AutoCloseableLock _ = writeLock()) {
             checkLogState();
             Batch batch = new Batch();
             for (LogEntryProto entry : entries) {
                 validateLogEntry(entry);
-                visible.append(entry, batch);
+                visible.append(entry, batch, staged);
             }
             return flushed.whenDurable(entries.getLast().getIndex());
         } catch (WalStorageFullException e) {
@@ -274,56 +282,6 @@ public final class WalRaftLog extends RaftLogBase {
             fail(e);
             return CompletableFuture.failedFuture(e);
         }
-    }
-
-    // ---- reading
-
-    @Override
-    public @Nullable LogEntryProto get(long index) throws RaftLogIOException {
-        checkLogState();
-        try {
-            return visible.get(index);
-        } catch (IOException e) {
-            throw new RaftLogIOException(getName() + ": cannot read entry " + index, e);
-        }
-    }
-
-    @Override
-    public EntryWithData getEntryWithData(long index) throws RaftLogIOException {
-        LogEntryProto entry = get(index);
-        if (entry == null) {
-            throw new RaftLogIOException(getName() + ": no entry " + index + " in " + visible.bounds());
-        }
-        return newEntryWithData(entry, null);
-    }
-
-    @Override
-    public @Nullable TermIndex getTermIndex(long index) {
-        checkLogState();
-        return visible.termIndex(index);
-    }
-
-    @Override
-    public LogEntryHeader[] getEntries(long startIndex, long endIndex) {
-        checkLogState();
-        return visible.headers(startIndex, endIndex);
-    }
-
-    @Override
-    public long getStartIndex() {
-        Bounds now = visible.bounds();
-        return now.isEmpty() ? INVALID_LOG_INDEX : now.first();
-    }
-
-    @Override
-    public @Nullable TermIndex getLastEntryTermIndex() {
-        checkLogState();
-        return visible.lastTermIndex();
-    }
-
-    @Override
-    public long getFlushIndex() {
-        return flushed.get();
     }
 
     @Override

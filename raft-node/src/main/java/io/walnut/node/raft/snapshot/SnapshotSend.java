@@ -29,10 +29,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 /**
  * Creates the messages that send a snapshot to a follower, without copying the files into the heap.
  *
- * <p>Ratis's own messages copy each chunk into the heap, and its transport keeps every message until the timeout of that message
- * has passed, even if it was answered. A snapshot that was sent fast enough therefore filled the leader's heap. Ratis also opens
- * each file only when its turn comes. Here all files are mapped at the beginning, so that they can be deleted when a newer
- * snapshot replaces this one.
+ * <p>All files are mapped at the beginning, so that they can be deleted when a newer snapshot replaces this one.
  *
  * <p>The chunks have the format that {@code org.apache.ratis.server.storage.SnapshotManager} expects.
  */
@@ -75,12 +72,12 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
 
     /** Returns a function that wraps a chunk into a request from {@code leader} to {@code follower}, as Ratis does. */
     public static Function<SnapshotChunkProto, InstallSnapshotRequestProto> envelope(
-            RaftServer.Division leader, RaftPeerId follower) {
+            RaftServer.Division leader, long term, RaftPeerId follower) {
         return chunk -> {
             RaftConfiguration configuration = leader.getRaftConf();
             return InstallSnapshotRequestProto.newBuilder()
                     .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(leader.getMemberId(), follower))
-                    .setLeaderTerm(leader.getInfo().getCurrentTerm())
+                    .setLeaderTerm(term)
                     .setLastRaftConfigurationLogEntryProto(
                             LogProtoUtils.toLogEntryProto(configuration, null, configuration.getLogEntryIndex()))
                     .setSnapshotChunk(chunk)

@@ -1,18 +1,16 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * Deletes what interrupted transfers of snapshots have left, as soon as Ratis has accepted the first part of another one. Ratis
  * receives each attempt in a directory of its own and never deletes it, so that repeated attempts would fill the disk.
  */
-public final class UnfinishedTransfers implements ServerInterceptor {
+public final class UnfinishedTransfers implements PeerCall.Interceptor {
     private static final Logger LOG = LoggerFactory.getLogger(UnfinishedTransfers.class);
 
     private final Path incoming;
@@ -31,22 +29,15 @@ public final class UnfinishedTransfers implements ServerInterceptor {
     }
 
     @Override
-    public <Q, R> ServerCall.Listener<Q> interceptCall(
-            ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-        return new SimpleForwardingServerCallListener<>(next.startCall(call, headers)) {
-            @Override
-            public void onMessage(Q message) {
-                if (message instanceof InstallSnapshotRequestProto request
-                        && request.hasSnapshotChunk()
-                        && request.getSnapshotChunk().getRequestIndex() == 0) {
-                    List<Path> earlier = received();
-                    super.onMessage(message);
-                    begun(request.getSnapshotChunk().getRequestId(), earlier);
-                } else {
-                    super.onMessage(message);
-                }
-            }
-        };
+    public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+        if (call.request() instanceof InstallSnapshotRequestProto request
+                && request.hasSnapshotChunk()
+                && request.getSnapshotChunk().getRequestIndex() == 0) {
+            List<Path> earlier = received();
+            return next.handle(call)
+                    .whenComplete((_, _) -> begun(request.getSnapshotChunk().getRequestId(), earlier));
+        }
+        return next.handle(call);
     }
 
     private List<Path> received() {

@@ -1,9 +1,11 @@
 package io.walnut.node.raft.state;
 
+import io.walnut.node.metrics.AppendTrace;
 import java.nio.ByteBuffer;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A command that is being submitted to the leader's log. Ratis passes the same object to the state machine right before the
@@ -12,10 +14,14 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  */
 public final class Submission implements Message {
     private final ByteString command;
+    private final boolean staged;
+    private final @Nullable AppendTrace trace;
     private volatile boolean appended;
 
     /** Uses {@code command} without copying it. Its bytes must not change until the submission has completed. */
-    public Submission(ByteBuffer command) {
+    public Submission(ByteBuffer command, boolean staged, @Nullable AppendTrace trace) {
+        this.staged = staged;
+        this.trace = trace;
         this.command = UnsafeByteOperations.unsafeWrap(command);
     }
 
@@ -27,6 +33,15 @@ public final class Submission implements Message {
     /** Called with the division's lock held, right before the entry is appended. */
     public void markAppended() {
         appended = true;
+    }
+
+    /** Whether the submitting thread syncs the entry itself. */
+    public boolean isStaged() {
+        return staged;
+    }
+
+    public @Nullable AppendTrace trace() {
+        return trace;
     }
 
     /** Whether the command may have reached the log. */

@@ -1,24 +1,43 @@
 package io.walnut.node.raft.transport;
 
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
 import org.apache.ratis.conf.Parameters;
-import org.apache.ratis.grpc.GrpcFactory;
-import org.apache.ratis.protocol.RaftPeerId;
-import org.apache.ratis.rpc.RpcFactory;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.impl.FollowerProgress;
+import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.server.ServerFactory;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
+import org.jspecify.annotations.Nullable;
 
-/**
- * Ratis's gRPC transport with our own log appender ({@link FollowerAppender}).
- *
- * <p>Public because Ratis creates it by reflection, from the class name in {@code raft.rpc.type}.
- */
+/** Our transport between members (ADR 26). Public because Ratis creates it by reflection, from the name in {@code raft.rpc.type}. */
 public final class WalnutRpc implements RpcType {
+    private static final String SETUP = "walnut.transport";
+
+    /**
+     * What a transport needs beyond Ratis's configuration.
+     *
+     * @param address where the peer port listens
+     * @param interceptors for the requests of other members, outermost first
+     * @param votes applied to each vote that this member receives
+     */
+    public record Setup(
+            InetSocketAddress address,
+            List<PeerCall.Interceptor> interceptors,
+            UnaryOperator<RequestVoteReplyProto> votes) {
+        /** Returns the parameters for Ratis's server. */
+        public Parameters parameters() {
+            Parameters parameters = new Parameters();
+            parameters.put(SETUP, this, Setup.class);
+            return parameters;
+        }
+    }
 
     @Override
     public String name() {
@@ -26,30 +45,34 @@ public final class WalnutRpc implements RpcType {
     }
 
     @Override
-    public RpcFactory newFactory(Parameters parameters) {
-        FollowerProgress.check();
-        return new Factory(parameters);
+    public ServerFactory newFactory(Parameters parameters) {
+        return new Factory(parameters.getNonNull(SETUP, Setup.class));
     }
 
-    /** There is one per server, and a server has one group. */
-    private static final class Factory extends GrpcFactory {
-        /** Failed appenders that Ratis is about to replace, by follower. */
-        private final Map<RaftPeerId, FollowerAppender> failed = new ConcurrentHashMap<>();
+    /** There is one per server. */
+    private static final class Factory implements ServerFactory {
+        private final Setup setup;
+        private volatile @Nullable PeerTransport transport;
 
-        Factory(Parameters parameters) {
-            super(parameters);
+        Factory(Setup setup) {
+            this.setup = setup;
+        }
+
+        @Override
+        public RpcType getRpcType() {
+            return new WalnutRpc();
+        }
+
+        @Override
+        public RaftServerRpc newRaftServerRpc(RaftServer server) {
+            PeerTransport created = new PeerTransport(server, setup);
+            transport = created;
+            return created;
         }
 
         @Override
         public LogAppender newLogAppender(RaftServer.Division server, LeaderState state, FollowerInfo follower) {
-            FollowerAppender before = failed.remove(follower.getId());
-            FollowerInfo known = follower;
-            if (before != null && before.getLeaderState().equals(state)) {
-                known = before.getFollower();
-                FollowerProgress.keep(state, known);
-            }
-            return new FollowerAppender(
-                    server, state, known, appender -> failed.put(appender.getFollowerId(), appender));
+            return new FollowerAppender(server, state, follower, Objects.requireNonNull(transport));
         }
     }
 }

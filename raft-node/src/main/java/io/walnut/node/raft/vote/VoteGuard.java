@@ -1,44 +1,46 @@
 package io.walnut.node.raft.vote;
 
-import java.util.Set;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
-import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.ServerCall;
-import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
-import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
-import org.apache.ratis.thirdparty.io.grpc.Status;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
- * Intercepts the other members' requests for {@link PromiseKeeper}. While this member has no vote, refuses requests to vote or to
- * become the leader. Passes on the {@link LeaderNote} of a leader's request.
+ * Intercepts the other members' requests. While this member has no vote, refuses requests to vote or to become the leader. Passes
+ * the {@link LeaderNote} of a leader's request to the {@link PromiseKeeper}.
+ *
+ * <p>In a {@linkplain GroupKind#PROMOTED promoted} group, also refuses votes to candidates with an empty log. Such a group begins with
+ * acknowledged records on one member only, and Raft alone would let the others elect a leader without them.
  */
-public final class VoteGuard implements ServerInterceptor {
-    private static final Set<String> ELECTIONS = Set.of("requestVote", "startLeaderElection");
-
+public final class VoteGuard implements PeerCall.Interceptor {
     private final PromiseKeeper promises;
+    private final GroupKind kind;
 
-    public VoteGuard(PromiseKeeper promises) {
+    public VoteGuard(PromiseKeeper promises, GroupKind kind) {
         this.promises = promises;
+        this.kind = kind;
     }
 
     @Override
-    public <Q, R> ServerCall.Listener<Q> interceptCall(
-            ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-        String method = call.getMethodDescriptor().getBareMethodName();
-        if (promises.isVoteless() && method != null && ELECTIONS.contains(method)) {
-            call.close(Status.UNAVAILABLE.withDescription(promises.problem().orElse("no vote")), new Metadata());
-            return new ServerCall.Listener<>() {};
-        }
-        return new SimpleForwardingServerCallListener<>(next.startCall(call, headers)) {
-            @Override
-            public void onMessage(Q message) {
-                if (message instanceof AppendEntriesRequestProto request
-                        && promises.listensTo(request.getLeaderTerm())) {
-                    LeaderNote.of(request).ifPresent(note -> promises.heard(request.getLeaderTerm(), note));
-                }
-                super.onMessage(message);
+    public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+        switch (call.request()) {
+            case RequestVoteRequestProto _, StartLeaderElectionRequestProto _
+            when promises.isVoteless() -> {
+                return CompletableFuture.failedFuture(
+                        new IOException(promises.problem().orElse("no vote")));
             }
-        };
+            case RequestVoteRequestProto vote
+            when kind == GroupKind.PROMOTED && vote.getCandidateLastEntry().getTerm() <= 0 -> {
+                return CompletableFuture.failedFuture(new IOException("the candidate lacks the promoted records"));
+            }
+            case AppendEntriesRequestProto request
+            when promises.listensTo(request.getLeaderTerm()) ->
+                LeaderNote.of(request).ifPresent(note -> promises.heard(request.getLeaderTerm(), note));
+            default -> {}
+        }
+        return next.handle(call);
     }
 }

@@ -1,9 +1,10 @@
 package org.apache.ratis.server.impl;
 
 import java.io.IOException;
+import java.time.Duration;
 import org.apache.ratis.server.RaftServer;
 
-/** Keeps a member from standing for election, or has it stand again. */
+/** Keeps a member from standing for election, or has it stand before its timeout. */
 public final class ElectionPause {
     private ElectionPause() {}
 
@@ -35,6 +36,41 @@ public final class ElectionPause {
                 state.setLeader(null, "paused elections");
                 // No need to wait for the result, because a paused candidate has no election to stop.
                 var _ = server.changeToFollowerAndPersistMetadata(state.getCurrentTerm(), false, "paused elections");
+            }
+        }
+    }
+
+    /**
+     * Makes a follower forget the leader of a term, so that it supports other candidates.
+     *
+     * @return false if the member knows the leader of another term
+     */
+    @SuppressWarnings("NullAway") // for Ratis, null means "no leader"
+    public static boolean forgetLeader(RaftServer.Division division, long term) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        synchronized (server) {
+            if (server.getInfo().isFollower() && server.getState().getCurrentTerm() == term) {
+                server.getState().setLeader(null, "the leader has ended");
+            }
+            return server.getState().getLeaderId() == null;
+        }
+    }
+
+    /**
+     * Makes a follower without a leader stand for election, beginning with a pre-vote. Does nothing while it stores entries, or
+     * if it has heard a leader or supported a candidate within {@code quiet}.
+     */
+    public static void standNow(RaftServer.Division division, Duration quiet) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        synchronized (server) {
+            FollowerState follower = server.getRole().getFollowerState().orElse(null);
+            if (follower != null
+                    && server.isRunning()
+                    && server.getInfo().isFollower()
+                    && server.getState().getLeaderId() == null
+                    && follower.getOutstandingOp() == 0
+                    && follower.getLastRpcTime().elapsedTimeMs() >= quiet.toMillis()) {
+                server.changeToCandidate(false);
             }
         }
     }

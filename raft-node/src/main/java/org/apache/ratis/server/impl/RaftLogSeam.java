@@ -20,7 +20,8 @@ import org.apache.ratis.util.MemoizedSupplier;
  * Installs our log in a Ratis division. Ratis has no factory for logs.
  *
  * <p>{@code ServerState.log} is a memoized supplier, which Ratis first calls right after {@code StateMachine.initialize}.
- * {@link #install} is the last step of that method. It opens our log and stores it as the supplier's value. This uses two private
+ * {@link #install} is the last step of that method. It opens our log and stores it as the supplier's value. The {@link Applier} is installed likewise.
+ * This uses three private
  * fields of Ratis. If another version does not have them, {@link #check} makes the start fail with a message that names them. See
  * ADR 2.
  */
@@ -57,7 +58,7 @@ public final class RaftLogSeam {
         RaftLog create(Division division) throws IOException;
     }
 
-    private record Handles(VarHandle log, VarHandle value) {
+    private record Handles(VarHandle log, VarHandle updater, VarHandle value) {
         private static final Handles INSTANCE = find();
 
         private static Handles find() {
@@ -66,11 +67,13 @@ public final class RaftLogSeam {
                 return new Handles(
                         MethodHandles.privateLookupIn(ServerState.class, MethodHandles.lookup())
                                 .findVarHandle(ServerState.class, "log", MemoizedSupplier.class),
+                        MethodHandles.privateLookupIn(ServerState.class, MethodHandles.lookup())
+                                .findVarHandle(ServerState.class, "stateMachineUpdater", MemoizedSupplier.class),
                         MethodHandles.privateLookupIn(memoized, MethodHandles.lookup())
                                 .findVarHandle(memoized, "value", Object.class));
             } catch (ReflectiveOperationException e) {
                 throw new IllegalStateException(
-                        "cannot install the log, because this version of Ratis has no ServerState.log (MemoizedSupplier) or no"
+                        "cannot install the log, because this version of Ratis has no ServerState.log, ServerState.stateMachineUpdater or"
                                 + " MemoizedBase.value; Walnut needs Ratis 3.3.0",
                         e);
             }
@@ -103,6 +106,9 @@ public final class RaftLogSeam {
         if (!Handles.INSTANCE.value.compareAndSet(Handles.INSTANCE.log.get(state), null, log)) {
             log.close();
             throw new IllegalStateException(division.getMemberId() + ": Ratis has already created its own log");
+        }
+        if (log instanceof Applier.Cache cache) {
+            Handles.INSTANCE.value.setVolatile(Handles.INSTANCE.updater.get(state), new Applier(division, cache));
         }
     }
 

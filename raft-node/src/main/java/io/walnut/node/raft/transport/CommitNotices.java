@@ -1,0 +1,56 @@
+package io.walnut.node.raft.transport;
+
+import io.walnut.node.raft.transport.wire.Loop;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Tells a follower of commits, so that its readers see new records. A request with entries does that for free. While such requests
+ * follow commits promptly, a heartbeat is therefore sent only if the next one fails to come. Owned by the sending loop.
+ */
+final class CommitNotices {
+    private static final long PROMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+    private static final Duration PATIENCE = Duration.ofMillis(5);
+
+    private final Loop loop;
+    private final Runnable heartbeat;
+    private long committed = -1;
+    private long told = -1;
+    private long committedNanos = System.nanoTime();
+    private boolean busy;
+    private boolean waiting;
+
+    CommitNotices(Loop loop, Runnable heartbeat) {
+        this.loop = loop;
+        this.heartbeat = heartbeat;
+    }
+
+    /** A request with entries names this commit index. */
+    void sent(long index, boolean othersInFlight) {
+        told = Math.max(told, index);
+        busy = othersInFlight || System.nanoTime() - committedNanos < PROMPT_NANOS;
+    }
+
+    /** Entries up to this index are committed, and the follower has them. */
+    void committed(long index) {
+        if (index > committed) {
+            committed = index;
+            committedNanos = System.nanoTime();
+        }
+        if (committed <= told) {
+            return;
+        }
+        if (!busy) {
+            told = committed;
+            heartbeat.run();
+        } else if (!waiting) {
+            waiting = true;
+            long owed = committed;
+            loop.after(PATIENCE, () -> {
+                waiting = false;
+                busy = told >= owed;
+                committed(committed);
+            });
+        }
+    }
+}

@@ -1,0 +1,161 @@
+package io.walnut.node.raft.transport;
+
+import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.snapshot.SnapshotSend;
+import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.Warnings;
+import java.io.File;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.jspecify.annotations.Nullable;
+
+/** Finds what a follower needs next. Only {@link #cached} does not wait for the disk. Used by one thread at a time. */
+final class DiskReader {
+    /** Larger requests would only delay the follower's first sync. A single entry may be larger. */
+    private static final long REQUEST_BYTES = 1 << 20;
+
+    private static final int REQUEST_ENTRIES = 4096;
+
+    private final FollowerAppender appender;
+    private final Warnings warnings = new Warnings(DiskReader.class);
+
+    sealed interface Next {}
+
+    /** Entries to send; none at the end of the log. */
+    record Entries(@Nullable TermIndex previous, List<LogEntryProto> batch) implements Next {}
+
+    /** The follower needed a snapshot, and now has everything up to this entry. */
+    record Installed(TermIndex last) implements Next {}
+
+    DiskReader(FollowerAppender appender) {
+        this.appender = appender;
+    }
+
+    /** Returns the entries of one request, as far as they are in memory. */
+    List<LogEntryProto> cached(long first, int most) {
+        WalRaftLog log = appender.log;
+        return log == null ? List.of() : batch(first, most, log::cached);
+    }
+
+    /**
+     * Reads entries, or sends a snapshot if the log no longer has them.
+     *
+     * @param known the entry before {@code first}, or null if it must be looked up
+     * @return null if neither is possible now. The disk may recover or be repaired
+     */
+    @Nullable
+    Next next(long first, @Nullable TermIndex known, int most) {
+        try {
+            SnapshotInfo snapshot = appender.shouldInstallSnapshot();
+            if (snapshot != null) {
+                return install(snapshot) ? new Installed(snapshot.getTermIndex()) : null;
+            }
+            TermIndex previous = known != null ? known : appender.getPrevious(first);
+            if (previous == null && first > RaftLog.LEAST_VALID_LOG_INDEX) {
+                return null;
+            }
+            boolean atEnd = first >= appender.getRaftLog().getNextIndex();
+            List<LogEntryProto> batch = batch(first, most, this::read);
+            return batch.isEmpty() && !atEnd ? null : new Entries(previous, batch);
+        } catch (IOException | ExecutionException | RuntimeException e) {
+            warn("cannot send what follower " + appender.getFollowerId() + " needs next", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return null;
+    }
+
+    private interface Source {
+        @Nullable
+        LogEntryProto get(long index);
+    }
+
+    private List<LogEntryProto> batch(long first, int most, Source source) {
+        List<LogEntryProto> batch = new ArrayList<>();
+        long end = Math.min(appender.getRaftLog().getNextIndex(), first + Math.min(most, REQUEST_ENTRIES));
+        long bytes = 0;
+        for (long index = first; index < end && bytes < REQUEST_BYTES; index++) {
+            LogEntryProto entry = source.get(index);
+            if (entry == null) {
+                break;
+            }
+            batch.add(entry);
+            bytes += entry.getSerializedSize();
+        }
+        return batch;
+    }
+
+    private @Nullable LogEntryProto read(long index) {
+        try {
+            return appender.getRaftLog().get(index);
+        } catch (IOException e) {
+            warn("cannot read entry " + index + ", which follower " + appender.getFollowerId() + " needs", e);
+            return null;
+        }
+    }
+
+    private void warn(String what, Exception failure) {
+        if (appender.isRunning()) {
+            warnings.warn("node=" + appender.getServer().getId() + ": " + what + "; retrying: "
+                    + Objects.requireNonNullElse(failure.getCause(), failure).getMessage());
+        }
+    }
+
+    /** One part is in flight at a time: a follower of Ratis that gets a part after a failed one no longer stands for election. */
+    private boolean install(SnapshotInfo snapshot) throws IOException, ExecutionException, InterruptedException {
+        if (appender.log != null) {
+            appender.log.catchingUp().began(appender.getFollowerId(), snapshot.getIndex());
+        }
+        Iterator<InstallSnapshotRequestProto> parts = parts(snapshot).iterator();
+        InstallSnapshotRequestProto part = parts.next();
+        while (part != null && appender.isRunning()) {
+            if (appender.log != null) {
+                appender.log.catchingUp().sending(appender.getFollowerId());
+            }
+            var answer =
+                    appender.transport.call(appender.getFollowerId(), Lane.DATA, part, InstallSnapshotReplyProto.class);
+            part = parts.hasNext() ? parts.next() : null;
+            InstallSnapshotReplyProto reply = answer.get(); // the link limits the time
+            appender.getFollower().updateLastRpcResponseTime();
+            switch (reply.getResult()) {
+                case SUCCESS -> {}
+                case ALREADY_INSTALLED -> part = null;
+                default -> {
+                    appender.onFollowerTerm(reply.getTerm());
+                    return false;
+                }
+            }
+        }
+        appender.getFollower().setAttemptedToInstallSnapshot();
+        appender.getServer().getRaftServerMetrics().onSnapshotInstalled();
+        return part == null;
+    }
+
+    private Iterable<InstallSnapshotRequestProto> parts(SnapshotInfo snapshot) throws IOException {
+        RaftServer.Division leader = appender.getServer();
+        File directory = Objects.requireNonNullElse(
+                leader.getStateMachine().getStateMachineStorage().getSnapshotDir(),
+                leader.getRaftStorage().getStorageDir().getStateMachineDir());
+        return new SnapshotSend(
+                snapshot,
+                directory.toPath(),
+                UUID.randomUUID().toString(),
+                RaftServerConfigKeys.Log.Appender.snapshotChunkSizeMax(
+                                leader.getRaftServer().getProperties())
+                        .getSizeInt(),
+                SnapshotSend.envelope(leader, appender.term, appender.getFollowerId()));
+    }
+}

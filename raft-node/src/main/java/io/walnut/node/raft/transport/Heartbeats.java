@@ -1,0 +1,135 @@
+package io.walnut.node.raft.transport;
+
+import io.walnut.node.raft.transport.wire.Lane;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.util.JavaUtils;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the heartbeats to one follower: regularly, and at once for a read or a commit. Each names the last entry that the follower
+ * has acknowledged, so the follower can commit up to there even while it stores nothing new. Owned by the control loop, unless a
+ * method says otherwise.
+ */
+final class Heartbeats {
+    private static final Logger LOG = LoggerFactory.getLogger(Heartbeats.class);
+    /** With more heartbeats unanswered, only the regular ones are sent. */
+    private static final int MAX_UNANSWERED = 4;
+
+    private final FollowerAppender appender;
+    private final AtomicBoolean wanted = new AtomicBoolean();
+    private long sent;
+    private long answered;
+    private volatile long confirmed;
+    private volatile boolean failing;
+    private volatile @Nullable AppendEntriesReplyProto lastReply;
+
+    Heartbeats(FollowerAppender appender) {
+        this.appender = appender;
+    }
+
+    /** Sends a heartbeat now, and another one every half of the election timeout. */
+    void beat() {
+        if (appender.isRunning()) {
+            appender.transport.control.after(
+                    Duration.ofMillis(appender.getServer().properties().minRpcTimeoutMs() / 2), this::beat);
+            send();
+            appender.getLeaderState().checkHealth(appender.getFollower());
+        }
+    }
+
+    /** Has a heartbeat created after this call. Thread-safe. */
+    void trigger() {
+        if (wanted.compareAndSet(false, true)) {
+            appender.transport.control.execute(this::sendIfWanted);
+        }
+    }
+
+    /** The number from {@link ReadConfirmations} of the newest heartbeat that the follower has accepted. Thread-safe. */
+    long confirmed() {
+        return confirmed;
+    }
+
+    /** Whether the last heartbeat that has ended got no answer. Thread-safe. */
+    boolean isFailing() {
+        return failing;
+    }
+
+    /** Null before the first answer. Thread-safe. */
+    @Nullable
+    FollowerNote note() {
+        AppendEntriesReplyProto reply = lastReply;
+        return reply == null ? null : FollowerNote.of(reply);
+    }
+
+    private void sendIfWanted() {
+        if (wanted.get() && sent - answered < MAX_UNANSWERED && appender.isRunning()) {
+            send();
+        }
+    }
+
+    private void send() {
+        wanted.set(false);
+        long number = appender.transport.reads.numberHeartbeat();
+        TermIndex matched = appender.entries.matched();
+        AppendEntriesRequestProto request;
+        try {
+            request = appender.request(matched, List.of(), true);
+        } catch (IllegalStateException e) {
+            LOG.debug("{}: no longer leads", appender, e);
+            return;
+        }
+        long count = ++sent;
+        appender.getFollower().updateLastRpcSendTime(true);
+        var _ = appender.transport
+                .call(appender.getFollowerId(), Lane.CONTROL, request, AppendEntriesReplyProto.class)
+                .whenComplete((reply, failure) -> {
+                    if (appender.isRunning() && (failure == null || count > answered)) {
+                        noteContact(failure);
+                    }
+                    if (reply != null) {
+                        answered = Math.max(answered, count);
+                        handle(reply, number, matched);
+                        sendIfWanted();
+                    }
+                });
+    }
+
+    private void noteContact(@Nullable Throwable failure) {
+        if (failure != null && !failing) {
+            failing = true;
+            LOG.warn(
+                    "node={}: cannot reach follower {}; retrying: {}",
+                    appender.getServer().getId(),
+                    appender.getFollowerId(),
+                    JavaUtils.unwrapCompletionException(failure).getMessage());
+        } else if (failure == null && failing) {
+            failing = false;
+            LOG.info("node={}: follower {} answers again", appender.getServer().getId(), appender.getFollowerId());
+            appender.entries.wake();
+        }
+    }
+
+    private void handle(AppendEntriesReplyProto reply, long number, @Nullable TermIndex matched) {
+        appender.getFollower().updateLastRpcResponseTime();
+        lastReply = reply;
+        switch (reply.getResult()) {
+            case SUCCESS -> {
+                if (number > confirmed) {
+                    confirmed = number;
+                }
+                appender.transport.reads.check();
+                appender.getLeaderState().onFollowerCommitIndex(appender.getFollower(), reply.getFollowerCommit());
+            }
+            case INCONSISTENCY ->
+                appender.transport.sending.execute(() -> appender.entries.lacks(matched, reply.getNextIndex()));
+            case NOT_LEADER, UNRECOGNIZED -> appender.onFollowerTerm(reply.getTerm());
+        }
+    }
+}

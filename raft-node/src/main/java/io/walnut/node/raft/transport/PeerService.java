@@ -1,0 +1,97 @@
+package io.walnut.node.raft.transport;
+
+import io.walnut.node.raft.log.LeaderRequest;
+import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.Loop;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.LeaderSeam;
+import org.apache.ratis.server.impl.SteadyFollower;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.util.JavaUtils;
+import org.apache.ratis.util.ProtoUtils;
+
+/** Passes the requests of other members to Ratis. Thread-safe. */
+final class PeerService implements PeerCall.Handler {
+    private final RaftServer server;
+    private final Loop storing;
+    private final ReadConfirmations reads;
+
+    PeerService(RaftServer server, Loop storing, ReadConfirmations reads) {
+        this.server = server;
+        this.storing = storing;
+        this.reads = reads;
+    }
+
+    @Override
+    public CompletableFuture<? extends MessageLite> handle(PeerCall call) {
+        if (call.lane() == Lane.DATA && !storing.isCurrent()) { // an interceptor has delayed it
+            return CompletableFuture.completedFuture(call)
+                    .thenComposeAsync(same -> handle(same).thenApply(MessageLite.class::cast), storing);
+        }
+        try {
+            return switch (call.request()) {
+                case AppendEntriesRequestProto entries -> append(entries);
+                case RequestVoteRequestProto vote -> CompletableFuture.completedFuture(server.requestVote(vote));
+                case InstallSnapshotRequestProto part ->
+                    CompletableFuture.completedFuture(server.installSnapshot(part));
+                case StartLeaderElectionRequestProto start ->
+                    CompletableFuture.completedFuture(server.startLeaderElection(start));
+                case ReadIndexRequestProto read ->
+                    reads.confirm(division(read.getServerRequest()))
+                            .thenApply(index -> ReadIndexReplyProto.newBuilder()
+                                    .setReadIndex(index)
+                                    .build());
+                default -> throw new ProtocolException("found an answer, expected a request");
+            };
+        } catch (IOException | RuntimeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private RaftServer.Division division(RaftRpcRequestProto header) throws IOException {
+        return server.getDivision(ProtoUtils.toRaftGroupId(header.getRaftGroupId()));
+    }
+
+    private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request) throws IOException {
+        RaftServer.Division division = division(request.getServerRequest());
+        if (request.getEntriesCount() == 0 || !(division.getRaftLog() instanceof WalRaftLog log)) {
+            return server.appendEntriesAsync(request);
+        }
+        // Runs after the other requests that have arrived, so that one sync serves them all.
+        storing.execute(() -> {
+            log.sync();
+            LeaderSeam.synced(division); // this member may have been elected meanwhile
+        });
+        LeaderRequest running = LeaderRequest.of(request);
+        SteadyFollower steady = SteadyFollower.begin(division, request);
+        if (steady == null) {
+            return running.run(() ->
+                    JavaUtils.callAsUnchecked(() -> server.appendEntriesAsync(request), CompletionException::new));
+        }
+        CompletableFuture<Long> durable;
+        try {
+            durable = running.run(() -> log.append(request.getEntriesList()).getFirst());
+        } catch (RuntimeException | Error e) {
+            durable = CompletableFuture.failedFuture(e);
+        }
+        var _ = durable.whenCompleteAsync((_, failure) -> steady.end(failure == null), storing); // after the answer
+        return durable.thenApply(last -> AppendEntriesReplyProto.newBuilder()
+                .setResult(AppendEntriesReplyProto.AppendResult.SUCCESS)
+                .setMatchIndex(last)
+                .build());
+    }
+}

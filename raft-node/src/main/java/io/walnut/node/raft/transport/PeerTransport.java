@@ -1,0 +1,204 @@
+package io.walnut.node.raft.transport;
+
+import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.Loop;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.transport.wire.PeerLink;
+import io.walnut.node.raft.transport.wire.PeerPort;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.client.impl.ClientProtoUtils;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.util.IOUtils;
+import org.apache.ratis.util.TimeDuration;
+import org.jspecify.annotations.Nullable;
+
+/** The connections of one member, and their threads. Thread-safe. */
+final class PeerTransport implements RaftServerRpc {
+    /** A request may take a millisecond longer for so many bytes, so that a slow network still gets the largest one through. */
+    private static final int BYTES_PER_MILLI = 256;
+    /** The last part of a snapshot is answered when all of it is durable. */
+    private static final Duration INSTALLATION = Duration.ofMinutes(1);
+
+    /** Sends heartbeats and serves the control connections. Never waits. */
+    final Loop control;
+    /** Sends a leader's entries, reads the answers, commits and applies. */
+    final Loop sending;
+    /** Reads a follower's entries, syncs them and answers. */
+    private final Loop storing;
+
+    final ReadConfirmations reads = new ReadConfirmations();
+
+    private final RaftServer server;
+    private final WalnutRpc.Setup setup;
+    private final Duration timeout;
+    /** At most one task for each link, and one for {@link LeaderLoss}. */
+    private final ExecutorService blocking;
+
+    private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
+    private final Map<Route, PeerLink> links = new ConcurrentHashMap<>();
+    private volatile @Nullable PeerPort port;
+
+    private record Route(RaftPeerId to, Lane lane) {}
+
+    PeerTransport(RaftServer server, WalnutRpc.Setup setup) {
+        this.server = server;
+        this.setup = setup;
+        this.timeout = Duration.ofMillis(
+                RaftServerConfigKeys.Rpc.requestTimeout(server.getProperties()).toLong(TimeUnit.MILLISECONDS));
+        this.control = new Loop("peer-control");
+        this.sending = new Loop("peer-send");
+        this.storing = new Loop("peer-store");
+        this.blocking = Executors.newCachedThreadPool(
+                Thread.ofPlatform().daemon().name("peer-connect").factory());
+    }
+
+    @Override
+    public void start() throws IOException {
+        PeerCall.Handler handler = new PeerService(server, storing, reads);
+        for (PeerCall.Interceptor interceptor : setup.interceptors().reversed()) {
+            PeerCall.Handler next = handler;
+            handler = call -> interceptor.intercept(call, next);
+        }
+        port = new PeerPort(
+                server.getId().toString(),
+                setup.address(),
+                control,
+                storing,
+                handler,
+                new LeaderLoss(server, this, blocking)::disconnected);
+    }
+
+    /** Sends a request. The future completes in {@link #sending} or {@link #control}, according to the lane. */
+    <R extends MessageLite> CompletableFuture<R> call(RaftPeerId to, Lane lane, MessageLite request, Class<R> type) {
+        return links.computeIfAbsent(new Route(to, lane), this::newLink).call(request, type, patience(request));
+    }
+
+    private Duration patience(MessageLite request) {
+        return request instanceof InstallSnapshotRequestProto part
+                        && part.getSnapshotChunk().getDone()
+                ? INSTALLATION
+                : timeout.plusMillis(request.getSerializedSize() / BYTES_PER_MILLI);
+    }
+
+    private PeerLink newLink(Route route) {
+        return new PeerLink(
+                route.lane == Lane.DATA ? sending : control,
+                blocking,
+                route.lane,
+                server.getId().toString(),
+                route.to.toString(),
+                () -> {
+                    String address = Objects.requireNonNull(addresses.get(route.to), () -> "no address of " + route.to);
+                    int colon = address.lastIndexOf(':');
+                    return new InetSocketAddress(
+                            address.substring(0, colon), Integer.parseInt(address.substring(colon + 1)));
+                });
+    }
+
+    private <R extends MessageLite> R await(RaftRpcRequestProto header, Lane lane, MessageLite request, Class<R> type)
+            throws IOException {
+        RaftPeerId to = RaftPeerId.valueOf(header.getReplyId());
+        // The link ends the call earlier, unless this transport is closed meanwhile.
+        return IOUtils.getFromFuture(
+                call(to, lane, request, type),
+                () -> "a call to " + to,
+                TimeDuration.valueOf(2 * patience(request).toMillis(), TimeUnit.MILLISECONDS));
+    }
+
+    @Override
+    public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+        return setup.votes()
+                .apply(await(request.getServerRequest(), Lane.CONTROL, request, RequestVoteReplyProto.class));
+    }
+
+    @Override
+    public StartLeaderElectionReplyProto startLeaderElection(StartLeaderElectionRequestProto request)
+            throws IOException {
+        return await(request.getServerRequest(), Lane.CONTROL, request, StartLeaderElectionReplyProto.class);
+    }
+
+    @Override
+    public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request) throws IOException {
+        return await(request.getServerRequest(), Lane.DATA, request, AppendEntriesReplyProto.class);
+    }
+
+    @Override
+    public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request) throws IOException {
+        return await(request.getServerRequest(), Lane.DATA, request, InstallSnapshotReplyProto.class);
+    }
+
+    /** Asks a leader for {@link ReadConfirmations#confirm}. */
+    CompletableFuture<Long> readIndex(RaftServer.Division asking, RaftPeerId leader) {
+        var request = ReadIndexRequestProto.newBuilder()
+                .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(asking.getMemberId(), leader))
+                .build();
+        return call(leader, Lane.CONTROL, request, ReadIndexReplyProto.class)
+                .thenApply(ReadIndexReplyProto::getReadIndex);
+    }
+
+    /** Keeps the first address of each member. That is the configured one; the log may have an older one. */
+    @Override
+    public void addRaftPeers(Collection<RaftPeer> peers) {
+        peers.forEach(peer -> addresses.putIfAbsent(peer.getId(), peer.getAddress()));
+    }
+
+    @Override
+    public void notifyNotLeader(RaftGroupId group) {
+        control.execute(reads::check);
+    }
+
+    @Override
+    public void handleException(RaftPeerId peer, Exception failure, boolean reconnect) {
+        // Nothing to do: the next call connects again.
+    }
+
+    @Override
+    public RpcType getRpcType() {
+        return new WalnutRpc();
+    }
+
+    @Override
+    public InetSocketAddress getInetSocketAddress() {
+        return setup.address();
+    }
+
+    @Override
+    public void close() {
+        PeerPort open = port;
+        if (open != null) {
+            open.close();
+        }
+        blocking.shutdown();
+        sending.close();
+        storing.close();
+        control.close();
+    }
+}

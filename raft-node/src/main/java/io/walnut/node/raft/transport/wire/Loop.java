@@ -1,0 +1,62 @@
+package io.walnut.node.raft.transport.wire;
+
+import io.grpc.netty.shaded.io.netty.channel.EventLoop;
+import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
+import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
+import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One thread that serves sockets and runs tasks. It starts when it is first used. Tasks that come after its end are dropped. */
+public final class Loop implements Executor, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Loop.class);
+
+    final EventLoop events;
+
+    public Loop(String name) {
+        events = new MultiThreadIoEventLoopGroup(
+                        1,
+                        new DefaultThreadFactory(name, true),
+                        Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory())
+                .next();
+    }
+
+    public boolean isCurrent() {
+        return events.inEventLoop();
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        boolean _ = offer(task);
+    }
+
+    /** Returns false if the task was dropped. */
+    boolean offer(Runnable task) {
+        try {
+            events.execute(task);
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
+    }
+
+    public void after(Duration delay, Runnable task) {
+        try {
+            var _ = events.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("a timer was set after the end of its thread", e);
+        }
+    }
+
+    /** Closes the sockets. Does not wait long, because a disk may hold the thread. */
+    @Override
+    public void close() {
+        boolean _ = events.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.SECONDS);
+    }
+}

@@ -1,0 +1,233 @@
+package io.walnut.node.raft.transport.wire;
+
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ConnectTimeoutException;
+import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Supplier;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes calls to one other member over one connection. A call that finds no connection resolves the member's name and connects;
+ * there is no backoff, because the callers pace themselves. When a connection ends, its calls fail, oldest first.
+ *
+ * <p>Thread-safe. The state belongs to the loop, in which the futures also complete.
+ */
+public final class PeerLink {
+    /** The limit for unanswered calls. The callers limit their bytes. */
+    static final int MAX_CALLS = 1024;
+
+    private static final Duration CHECK_EVERY = Duration.ofMillis(500);
+
+    private final Loop loop;
+    private final Executor resolver;
+    private final Greeting greeting;
+    private final Supplier<InetSocketAddress> address;
+    private final Warnings warnings = new Warnings(PeerLink.class);
+    private @Nullable Connection connection;
+    private long lastCallId;
+
+    private record Call(CompletableFuture<MessageLite> answer, long sentNanos, Duration patience) {}
+
+    /** The other member has received a request and refused it. */
+    public static final class RefusedException extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        RefusedException(String reason) {
+            super(reason);
+        }
+    }
+
+    /** @param address called in {@code resolver} for each connection, one call at a time; may block */
+    public PeerLink(
+            Loop loop, Executor resolver, Lane lane, String from, String to, Supplier<InetSocketAddress> address) {
+        this.loop = loop;
+        this.resolver = resolver;
+        this.greeting = new Greeting(lane, from, to);
+        this.address = address;
+    }
+
+    /**
+     * Sends a request.
+     *
+     * @param patience how long the answer may take; on {@link Lane#DATA}, counted from the answer before it
+     * @return fails with a {@link ConnectException} if nothing listens at the address, or with another {@link IOException}
+     */
+    public <R extends MessageLite> CompletableFuture<R> call(MessageLite request, Class<R> type, Duration patience) {
+        Call call = new Call(new CompletableFuture<>(), System.nanoTime(), patience);
+        if (loop.isCurrent()) {
+            send(request, call);
+        } else if (!loop.offer(() -> send(request, call))) {
+            call.answer.completeExceptionally(new IOException("this node is stopping"));
+        }
+        return call.answer.thenApply(type::cast);
+    }
+
+    private void send(MessageLite request, Call call) {
+        Connection open = connection;
+        if (open == null) {
+            open = new Connection();
+            connection = open;
+            open.send(new Frame(++lastCallId, request), call);
+            open.begin();
+        } else {
+            open.send(new Frame(++lastCallId, request), call);
+        }
+    }
+
+    private final class Connection extends SimpleChannelInboundHandler<Frame> {
+        private final Map<Long, Call> calls = new LinkedHashMap<>();
+        /** Requests that wait for the answer to the greeting. */
+        private final Queue<Frame> unsent = new ArrayDeque<>();
+
+        private @Nullable Channel channel;
+        private boolean accepted;
+        private boolean ended;
+        private boolean checking;
+        private long heardNanos = System.nanoTime();
+
+        void begin() {
+            try {
+                var _ = CompletableFuture.supplyAsync(address, resolver).whenCompleteAsync(this::connect, loop);
+            } catch (RejectedExecutionException e) {
+                end(e);
+            }
+        }
+
+        private void connect(@Nullable InetSocketAddress resolved, @Nullable Throwable failure) {
+            if (resolved == null || resolved.isUnresolved()) {
+                end(new UnknownHostException(
+                        "cannot resolve " + (resolved == null ? failure : resolved.getHostString())));
+                return;
+            }
+            ChannelFuture connecting = Sockets.connect(loop, resolved, this);
+            channel = connecting.channel();
+            var _ = connecting.addListener(done -> {
+                if (done.isSuccess()) {
+                    greeting.frame().sendTo(connecting.channel());
+                } else { // Netty's timeout is a ConnectException, too
+                    end(
+                            done.cause() instanceof ConnectTimeoutException e
+                                    ? new SocketTimeoutException(e.getMessage())
+                                    : done.cause());
+                }
+            });
+        }
+
+        void send(Frame request, Call call) {
+            if (calls.size() >= MAX_CALLS) {
+                call.answer.completeExceptionally(
+                        new IOException("node " + greeting.to() + " has not answered " + MAX_CALLS + " calls"));
+                return;
+            }
+            calls.put(request.callId(), call);
+            checkLater();
+            if (accepted) {
+                request.sendTo(Objects.requireNonNull(channel));
+            } else {
+                unsent.add(request);
+            }
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext context, Frame frame) throws ProtocolException {
+            heardNanos = System.nanoTime();
+            String text = frame.body() instanceof StringValue value ? value.getValue() : null;
+            if (!accepted) {
+                if (!Greeting.ACCEPTED.equals(text)) {
+                    throw new ProtocolException("refused: " + text);
+                }
+                accepted = true;
+                for (Frame request = unsent.poll(); request != null; request = unsent.poll()) {
+                    request.sendTo(context.channel());
+                }
+                return;
+            }
+            Call call = calls.remove(frame.callId());
+            if (call != null && text != null) {
+                call.answer.completeExceptionally(new RefusedException(text));
+            } else if (call != null) {
+                call.answer.complete(frame.body());
+            }
+        }
+
+        private void checkLater() {
+            if (!checking && !calls.isEmpty()) {
+                checking = true;
+                loop.after(CHECK_EVERY, this::check);
+            }
+        }
+
+        /** A proxy on the way may acknowledge packets that never arrive, so the limits of TCP are not enough. */
+        private void check() {
+            checking = false;
+            long now = System.nanoTime();
+            for (long id : List.copyOf(calls.keySet())) {
+                Call oldest = calls.get(id);
+                if (oldest == null || now - oldest.sentNanos < oldest.patience.toNanos()) {
+                    break;
+                }
+                var late = new SocketTimeoutException(
+                        "node " + greeting.to() + " did not answer within " + oldest.patience.toMillis() + " ms");
+                if (channel != null && now - heardNanos >= oldest.patience.toNanos()) {
+                    end(late);
+                } else if (accepted && greeting.lane() == Lane.DATA) {
+                    break;
+                } else { // other calls are answered, or the name service hangs
+                    calls.remove(id);
+                    unsent.removeIf(request -> request.callId() == id);
+                    oldest.answer.completeExceptionally(late);
+                }
+            }
+            checkLater();
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            end(new EOFException("node " + greeting.to() + " closed the connection"));
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            if (cause instanceof ProtocolException || !(cause instanceof IOException)) {
+                warnings.warn("node=" + greeting.from() + " peer=" + greeting.to() + ": " + cause.getMessage());
+            }
+            end(cause);
+        }
+
+        private void end(Throwable cause) {
+            if (ended) {
+                return;
+            }
+            ended = true;
+            connection = null;
+            if (channel != null) {
+                var _ = channel.close();
+            }
+            List<Call> failed = List.copyOf(calls.values());
+            calls.clear();
+            unsent.clear();
+            failed.forEach(call ->
+                    call.answer.completeExceptionally(cause instanceof IOException ? cause : new IOException(cause)));
+        }
+    }
+}

@@ -1,0 +1,237 @@
+package io.walnut.node.raft.transport.wire;
+
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ProtocolException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.util.JavaUtils;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The port to which the other members connect. Requests on {@link Lane#DATA} are handled in the loop that reads them, which may
+ * wait for the disk. Each connection of {@link Lane#CONTROL} has a thread for its requests, so that its loop never waits.
+ */
+public final class PeerPort implements AutoCloseable {
+    /** The limit for connections that have greeted. Also for those that have not, of which the oldest makes room. */
+    static final int MAX_CONNECTIONS = 64;
+
+    private static final Duration GREETING_TIME = Duration.ofSeconds(5);
+
+    private final String self;
+    private final Loop control;
+    private final Loop data;
+    private final PeerCall.Handler handler;
+    private final Consumer<String> onDisconnected;
+    private final Warnings warnings = new Warnings(PeerPort.class);
+    private final Map<Greeting, Connection> members = new ConcurrentHashMap<>();
+    private final Channel listener;
+
+    // Owned by the control loop.
+    private final Queue<Connection> strangers = new ArrayDeque<>();
+    private long connections;
+
+    /**
+     * Opens the port.
+     *
+     * @param onDisconnected called in the control loop with the id of a member whose control connection has ended
+     */
+    public PeerPort(
+            String self,
+            InetSocketAddress address,
+            Loop control,
+            Loop data,
+            PeerCall.Handler handler,
+            Consumer<String> onDisconnected)
+            throws IOException {
+        this.self = self;
+        this.control = control;
+        this.data = data;
+        this.handler = handler;
+        this.onDisconnected = onDisconnected;
+        ChannelFuture bound = Sockets.listen(control, address, this::accept).awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            throw new IOException(
+                    "cannot open the peer port at " + address + ": "
+                            + bound.cause().getMessage(),
+                    bound.cause());
+        }
+        listener = bound.channel();
+    }
+
+    public InetSocketAddress address() {
+        return (InetSocketAddress) listener.localAddress();
+    }
+
+    private Connection accept(Channel channel) {
+        if (strangers.size() >= MAX_CONNECTIONS) {
+            strangers.remove().close();
+        }
+        Connection connection = new Connection(channel, ++connections);
+        strangers.add(connection);
+        long number = connections; // the timer must not keep a closed connection in memory
+        control.after(GREETING_TIME, () -> {
+            while (!strangers.isEmpty() && strangers.element().number <= number) {
+                strangers.remove().close();
+            }
+        });
+        return connection;
+    }
+
+    /** Accepts no more connections. The others end with their loops. */
+    @Override
+    public void close() {
+        boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
+    }
+
+    /** Owned by the loop of its channel. */
+    private final class Connection extends SimpleChannelInboundHandler<Frame> {
+        private final Channel channel;
+        private final long number;
+        private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
+        private @Nullable Greeting greeting;
+        private @Nullable ExecutorService thread;
+        private volatile boolean accepted;
+
+        Connection(Channel channel, long number) {
+            this.channel = channel;
+            this.number = number;
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext context, Frame frame) throws ProtocolException {
+            if (greeting == null) {
+                greeted(Greeting.accept(frame, self));
+            } else if (!accepted) {
+                throw new ProtocolException("found a request before the greeting was answered");
+            } else if (unanswered.size() >= PeerLink.MAX_CALLS || !channel.isWritable()) {
+                close(); // the sender has given up on some answers, or does not read them
+            } else {
+                serve(frame.callId(), new PeerCall(greeting.from(), greeting.lane(), number, frame.body()));
+            }
+        }
+
+        private void greeted(Greeting said) throws ProtocolException {
+            Connection earlier = members.get(said);
+            if (earlier == null && members.size() >= MAX_CONNECTIONS) {
+                throw new ProtocolException(
+                        "node " + self + " already has " + MAX_CONNECTIONS + " connections of other nodes");
+            }
+            if (earlier != null && !earlier.accepted) {
+                close(); // the disk holds the data loop, and connections must not pile up in front of it
+                return;
+            }
+            strangers.remove(this);
+            greeting = said;
+            members.put(said, this);
+            var _ = channel.closeFuture().addListener(_ -> closed(said));
+            if (earlier != null) {
+                earlier.close();
+            }
+            if (said.lane() == Lane.CONTROL) {
+                thread = Executors.newSingleThreadExecutor(Thread.ofPlatform()
+                        .daemon()
+                        .name(self + "-peer-" + said.from())
+                        .factory());
+                welcome();
+            } else {
+                var _ = channel.deregister().addListener(_ -> {
+                    var _ = data.events.register(channel).addListener(_ -> welcome());
+                });
+            }
+        }
+
+        private void welcome() {
+            accepted = true;
+            Frame.ofText(0, Greeting.ACCEPTED).sendTo(channel);
+        }
+
+        private void serve(long callId, PeerCall call) {
+            CompletableFuture<Frame> answer = new CompletableFuture<>();
+            unanswered.add(answer);
+            Runnable task = () -> {
+                var _ = handle(call).whenComplete((reply, failure) -> {
+                    answer.complete(failure == null ? new Frame(callId, reply) : refusal(callId, failure));
+                    answer(call.lane());
+                });
+            };
+            if (thread == null) {
+                task.run();
+            } else {
+                thread.execute(task);
+            }
+        }
+
+        private CompletableFuture<? extends MessageLite> handle(PeerCall call) {
+            try {
+                return channel.isOpen() ? handler.handle(call) : new CompletableFuture<>();
+            } catch (RuntimeException e) {
+                return CompletableFuture.failedFuture(e);
+            }
+        }
+
+        private static Frame refusal(long callId, Throwable failure) {
+            Throwable cause = JavaUtils.unwrapCompletionException(failure);
+            return Frame.ofText(callId, Objects.requireNonNullElse(cause.getMessage(), cause.toString()));
+        }
+
+        /** Sends the answers that are due. Any thread may call it. */
+        private void answer(Lane lane) {
+            Loop loop = lane == Lane.DATA ? data : control;
+            if (!loop.isCurrent()) {
+                loop.execute(() -> answer(lane));
+                return;
+            }
+            for (var answers = unanswered.iterator(); answers.hasNext(); ) {
+                CompletableFuture<Frame> next = answers.next();
+                if (next.isDone()) {
+                    answers.remove();
+                    next.join().sendTo(channel);
+                } else if (lane == Lane.DATA) {
+                    return;
+                }
+            }
+        }
+
+        private void closed(Greeting said) {
+            if (thread != null) {
+                thread.shutdown();
+            }
+            if (members.remove(said, this) && said.lane() == Lane.CONTROL) {
+                onDisconnected.accept(said.from());
+            }
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            if (cause instanceof ProtocolException || !(cause instanceof IOException)) {
+                String from =
+                        channel.remoteAddress() instanceof InetSocketAddress address ? address.getHostString() : "?";
+                warnings.warn("node=" + self + ": closed a connection from " + from + " to the peer port: "
+                        + cause.getMessage());
+                if (greeting == null) {
+                    refusal(0, cause).sendTo(channel);
+                }
+            }
+            close();
+        }
+
+        void close() {
+            var _ = channel.close();
+        }
+    }
+}

@@ -1,0 +1,267 @@
+package org.apache.ratis.server.impl;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongConsumer;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
+import org.apache.ratis.statemachine.StateMachine;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies committed entries, in place of Ratis's updater. The thread that has committed an entry also applies it, unless that could
+ * make it wait. A separate thread does whatever needs the disk: entries that are not in memory, configurations, and snapshots.
+ * Ratis's updater always switches threads, and can miss a commit for 100 ms. See ADR 27. Thread-safe.
+ */
+public final class Applier extends StateMachineUpdater {
+    /** After this time, a thread that has other work leaves the rest to the applier's own. */
+    private static final long BORROWED_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+    private final RaftServerImpl server;
+    private final RaftLog log;
+    private final StateMachine stateMachine;
+    private final Cache cache;
+    private final LongConsumer onApplied;
+    private final Thread thread;
+    /** Held while the state machine is called. */
+    private final ReentrantLock turn = new ReentrantLock();
+
+    private final AtomicReference<@Nullable CompletableFuture<Long>> snapshot = new AtomicReference<>();
+    private final AtomicBoolean reload = new AtomicBoolean();
+
+    private volatile long applied;
+    private volatile boolean stopping;
+    private volatile @Nullable Throwable failure;
+    /** Whether the holder of the server's lock applies what it commits when it has released the lock. Guarded by that lock. */
+    private boolean deferred;
+
+    /** A state machine that needs no transaction to apply a command. */
+    public interface Commands {
+        ByteBuffer apply(LogEntryProto entry);
+    }
+
+    /** The entries of a log that are in memory. */
+    public interface Cache {
+        @Nullable
+        LogEntryProto cached(long index);
+
+        /** Entries up to this index have been applied. */
+        void applied(long index);
+    }
+
+    Applier(RaftServerImpl server, Cache cache) {
+        super(
+                server.getStateMachine(),
+                server,
+                server.getState(),
+                RaftLog.INVALID_LOG_INDEX,
+                server.getRaftServer().getProperties(),
+                _ -> {});
+        this.server = server;
+        this.log = server.getRaftLog();
+        this.stateMachine = server.getStateMachine();
+        this.cache = cache;
+        this.onApplied = server.getState().getReadRequests().getAppliedIndexConsumer();
+        this.applied = log.getSnapshotIndex();
+        this.thread =
+                Thread.ofPlatform().daemon().name(server.getId() + "-apply").unstarted(this);
+    }
+
+    /** Returns null if the division runs on Ratis's updater. */
+    public static @Nullable Applier of(RaftServer.Division division) {
+        return ((RaftServerImpl) division).getState().getStateMachineUpdater() instanceof Applier own ? own : null;
+    }
+
+    /** Completes when the entry has been applied, or fails after Ratis's time limit for reads. */
+    public static CompletableFuture<Long> whenApplied(RaftServer.Division division, long index) {
+        return ((RaftServerImpl) division).getState().getReadRequests().waitToAdvance(index, () -> null);
+    }
+
+    /** Takes a snapshot and purges the log. Completes with the last index of the snapshot. */
+    public CompletableFuture<Long> takeSnapshot() {
+        var taken = snapshot.updateAndGet(asked -> asked == null ? new CompletableFuture<>() : asked);
+        LockSupport.unpark(thread);
+        return stopping ? CompletableFuture.failedFuture(closed()) : Objects.requireNonNull(taken);
+    }
+
+    /** Runs a commit with the server's lock held, and then applies its entries. */
+    void afterCommit(Runnable commit) {
+        synchronized (server) {
+            deferred = true;
+            try {
+                commit.run();
+            } finally {
+                deferred = false;
+            }
+        }
+        notifyUpdater();
+    }
+
+    @Override
+    void start() {
+        onApplied.accept(applied);
+        thread.start();
+    }
+
+    @Override
+    void notifyUpdater() {
+        if (!Thread.holdsLock(server)) {
+            applyFromMemory();
+        } else if (deferred) {
+            return;
+        }
+        if (applied < log.getLastCommittedIndex() || failure != null) {
+            LockSupport.unpark(thread);
+        }
+    }
+
+    private void applyFromMemory() {
+        if (turn.isHeldByCurrentThread() || turn.hasQueuedThreads() || !turn.tryLock()) {
+            return;
+        }
+        try {
+            long begin = System.nanoTime();
+            while (!stopping && isDue(log.getLastCommittedIndex()) && System.nanoTime() - begin < BORROWED_NANOS) {
+                LogEntryProto entry = cache.cached(applied + 1);
+                if (entry == null || entry.hasConfigurationEntry()) {
+                    return;
+                }
+                apply(entry);
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            failure = e;
+        } finally {
+            turn.unlock();
+        }
+    }
+
+    /** An installed snapshot moves the commit index beyond entries that were never committed. A reload is asked for before that. */
+    private boolean isDue(long committed) {
+        return applied < committed && !reload.get() && failure == null;
+    }
+
+    private void apply(LogEntryProto entry) throws IOException {
+        if (entry.hasStateMachineLogEntry()
+                && !server.getInfo().isLeader()
+                && stateMachine instanceof Commands commands) {
+            commands.apply(entry); // Ratis would prepare an answer that no one waits for
+        } else {
+            var _ = server.applyLogToStateMachine(entry); // our state machine has finished when this returns
+        }
+        advance(entry.getIndex());
+    }
+
+    private void advance(long index) {
+        applied = index;
+        cache.applied(index);
+        onApplied.accept(index);
+    }
+
+    @Override
+    void reloadStateMachine() {
+        reload.set(true);
+        LockSupport.unpark(thread);
+    }
+
+    @Override
+    public void run() {
+        while (failure == null && !stopping) {
+            // Checked before each wait, because waiting for a lock consumes an unpark.
+            if (applied < log.getLastCommittedIndex() || reload.get() || snapshot.get() != null) {
+                work();
+            } else {
+                LockSupport.park(this);
+            }
+        }
+        boolean failed = !stopping;
+        stopping = true;
+        Optional.ofNullable(snapshot.get()).ifPresent(asked -> asked.completeExceptionally(closed()));
+        if (failed) {
+            LOG.error("{}: cannot apply entry {}", server.getMemberId(), applied + 1, failure);
+            server.close();
+        }
+    }
+
+    private void work() {
+        turn.lock();
+        try {
+            if (reload.getAndSet(false)) {
+                stateMachine.reinitialize();
+                advance(stateMachine.getLastAppliedTermIndex().getIndex());
+            }
+            for (long committed = log.getLastCommittedIndex(); isDue(committed) && !stopping; ) {
+                LogEntryProto entry = log.get(applied + 1);
+                if (!reload.get()) {
+                    apply(Objects.requireNonNull(entry, "a committed entry is missing"));
+                }
+            }
+            CompletableFuture<Long> asked = reload.get() || failure != null ? null : snapshot.getAndSet(null);
+            if (asked != null) {
+                takeSnapshot(asked);
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            failure = e;
+        } finally {
+            turn.unlock();
+        }
+    }
+
+    private void takeSnapshot(CompletableFuture<Long> asked) {
+        int kept = RaftServerConfigKeys.Snapshot.retentionFileNum(
+                server.getRaftServer().getProperties());
+        try {
+            long index = stateMachine.takeSnapshot();
+            turn.unlock(); // deleting files need not hold up entries
+            try {
+                stateMachine.getStateMachineStorage().cleanupOldSnapshots(new SnapshotRetentionPolicy() {
+                    @Override
+                    public int getNumSnapshotsRetained() {
+                        return kept;
+                    }
+                });
+            } finally {
+                turn.lock();
+            }
+            if (index >= 0) {
+                var _ = log.purge(index);
+            }
+            asked.complete(index);
+        } catch (IOException | UncheckedIOException e) {
+            asked.completeExceptionally(e);
+        }
+    }
+
+    private IOException closed() {
+        return new AlreadyClosedException(server.getMemberId() + " is closed");
+    }
+
+    @Override
+    void stopAndJoin() throws InterruptedException {
+        stopping = true;
+        LockSupport.unpark(thread);
+        if (!Thread.currentThread().equals(thread)) {
+            thread.join();
+        }
+        turn.lock();
+        try {
+            stateMachine.close();
+        } catch (IOException e) {
+            LOG.warn("{}: cannot close the state machine", server.getMemberId(), e);
+        } finally {
+            turn.unlock();
+        }
+    }
+}

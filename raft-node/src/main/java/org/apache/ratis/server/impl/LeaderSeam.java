@@ -1,0 +1,119 @@
+package org.apache.ratis.server.impl;
+
+import java.lang.invoke.MethodHandle;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
+
+/** What our transport needs of a leader beyond Ratis's public interfaces. Ratis still decides what is committed. */
+public final class LeaderSeam {
+    private static final MethodHandle UPDATE_COMMIT = findUpdateCommit();
+
+    private LeaderSeam() {}
+
+    private static MethodHandle findUpdateCommit() {
+        try {
+            return MethodHandles.privateLookupIn(LeaderStateImpl.class, MethodHandles.lookup())
+                    .findVirtual(LeaderStateImpl.class, "updateCommit", MethodType.methodType(void.class));
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(
+                    "this version of Ratis has no LeaderStateImpl.updateCommit(); Walnut needs Ratis 3.3.0", e);
+        }
+    }
+
+    /** Fails if this version of Ratis lacks the private method that this class needs. */
+    public static void check() {
+        Objects.requireNonNull(UPDATE_COMMIT);
+    }
+
+    /** Returns the state of this member as a leader that has applied the first entry of its term, or null if it is none. */
+    public static @Nullable LeaderState ready(RaftServer.Division division) {
+        return ((RaftServerImpl) division)
+                .getRole()
+                .getLeaderState()
+                .filter(LeaderStateImpl::isReady)
+                .orElse(null);
+    }
+
+    public static List<LogAppender> appenders(LeaderState leader) {
+        return ((LeaderStateImpl) leader).getLogAppenders().toList();
+    }
+
+    /** Whether this member and those of the others that pass the test are a majority. */
+    public static boolean hasMajority(RaftServer.Division division, Predicate<RaftPeerId> others) {
+        return ((RaftServerImpl) division).getRaftConf().hasMajority(others, division.getId());
+    }
+
+    /** Commits and applies what a follower's acknowledgement allows. The caller must hold no lock. */
+    public static void acknowledged(RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
+        if (leader.isFollowerBootstrapping(follower)
+                || !commitHere((RaftServerImpl) division, (LeaderStateImpl) leader, follower.getMatchIndex())) {
+            leader.onFollowerSuccessAppendEntries(follower);
+        }
+    }
+
+    /** Commits and applies what this member's own sync allows, if it leads. The caller must hold no lock. */
+    public static void synced(RaftServer.Division division) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        server.getRole().getLeaderState().ifPresent(leader -> {
+            if (!commitHere(server, leader, Long.MAX_VALUE)) {
+                leader.submitUpdateCommitEvent();
+            }
+        });
+    }
+
+    /** Returns false if Ratis's own thread must do it, because a change of leader or members may have to continue. */
+    private static boolean commitHere(RaftServerImpl server, LeaderStateImpl leader, long stored) {
+        Applier applier = Applier.of(server);
+        if (applier == null || !isSteady(server, leader)) {
+            return false;
+        }
+        // While the disk hangs, the server's lock may be held. Nothing can be committed then, and this does not wait
+        // for it.
+        RaftLog log = server.getRaftLog();
+        if (Math.min(stored, log.getFlushIndex()) > log.getLastCommittedIndex()) {
+            applier.afterCommit(() -> updateCommit(leader));
+        }
+        return true;
+    }
+
+    private static boolean isSteady(RaftServerImpl server, LeaderStateImpl leader) {
+        return leader.isReady()
+                && server.getState().isConfCommitted()
+                && !server.getTransferLeadership().isSteppingDown();
+    }
+
+    private static void updateCommit(LeaderStateImpl leader) {
+        try {
+            if (leader.isRunning()) {
+                UPDATE_COMMIT.invokeExact(leader);
+            }
+        } catch (RuntimeException | Error e) {
+            throw e;
+        } catch (Throwable e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** Appends an entry that says that {@code index} is committed, if this member leads and has not said so yet. */
+    public static void markCommitted(RaftServer.Division division, long index) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        synchronized (server) {
+            if (ready(server) instanceof LeaderStateImpl leader
+                    && isSteady(server, leader)
+                    && server.getRaftLog().isOpened()) {
+                server.getRaftLog().appendMetadata(leader.getCurrentTerm(), index);
+                leader.notifySenders();
+            }
+        }
+    }
+}
