@@ -36,6 +36,7 @@ public final class ServerCommand implements Callable<Integer> {
     static final int EXIT_CONFIG = 2;
     static final int EXIT_START = 3;
     static final int EXIT_FAILED = 4;
+    private static final long SMALL_HEAP_BYTES = 128 << 20;
 
     /** The process ends after this time even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
     private static final Duration STOP_LIMIT = Duration.ofMillis(9_500);
@@ -89,8 +90,19 @@ public final class ServerCommand implements Callable<Integer> {
     private static void run(NodeConfig config) throws StartException, InterruptedException {
         Node node = Node.start(config, ServerCommand::fail);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().name("stop").unstarted(() -> stop(node)));
+        collectStartGarbage();
         // Waits for ever. The shutdown hook ends the process.
         new CountDownLatch(1).await();
+    }
+
+    /**
+     * Moves what the start has created to the old generation. Otherwise the first collections under load copy it, and stop appends for
+     * up to 100 ms each. With a large state, earlier collections have done that, and another one would take long.
+     */
+    private static void collectStartGarbage() {
+        if (Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory() < SMALL_HEAP_BYTES) {
+            System.gc();
+        }
     }
 
     private static void stop(Node node) {

@@ -4,7 +4,6 @@ import io.walnut.client.Appender;
 import io.walnut.client.LogReader;
 import io.walnut.client.Walnut;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -25,6 +24,10 @@ import picocli.CommandLine.Spec;
                         + " JDK.")
 public final class AotCacheCommand implements Callable<Integer> {
     private static final int RECORDS = 20_000;
+    /** Enough for the compiler to learn the way of a single append. */
+    private static final int SINGLE_RECORDS = 2_500;
+
+    private static final String LOG = "warm-up";
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
 
     /** The time limit for the JVM to end, because it writes the cache then. */
@@ -74,11 +77,7 @@ public final class AotCacheCommand implements Callable<Integer> {
             LocalCluster cluster = throwaway.cluster();
             Path created =
                     Files.createDirectories(cluster.node("n1").dataDirectory()).resolve("walnut.aot");
-            // This node has two others, so that the cache also covers elections and replication.
-            cluster.start("n1", AotCache.optionsToCreate(created));
-            cluster.start();
-            cluster.awaitReady(LocalCluster.START_TIMEOUT);
-            work(cluster.endpoints());
+            train(cluster, created);
             List<String> killed = cluster.stop(WRITING_TIMEOUT);
             if (!killed.isEmpty() || !Files.exists(created)) {
                 throw new IOException("the JVM has not written a cache; the end of its output is in "
@@ -89,26 +88,38 @@ public final class AotCacheCommand implements Callable<Integer> {
         }
     }
 
-    private static void work(String endpoints) {
-        byte[] record = "a record as long as a line of a log file usually is, or a little longer"
-                .getBytes(StandardCharsets.UTF_8);
-        try (Walnut walnut = Walnut.connect(endpoints)) {
-            walnut.createLog("warm-up");
-            try (Appender appender = walnut.appender("warm-up")) {
-                for (int i = 0; i < RECORDS; i++) {
-                    appender.add(record);
-                    if (i % 100 == 0) {
-                        appender.flush();
-                    }
-                }
-                appender.flush();
+    /** The cache also holds what the compiler has learned. So n1 follows first, and then takes over: it has the first turn. */
+    private static void train(LocalCluster cluster, Path cache) throws IOException, InterruptedException {
+        cluster.start("n2", List.of("-XX:TieredStopAtLevel=1"));
+        cluster.start("n3", List.of("-XX:TieredStopAtLevel=1"));
+        cluster.start("n1", AotCache.optionsToCreate(cache)); // the slowest to start, so one of the others is elected
+        cluster.awaitReady(LocalCluster.START_TIMEOUT);
+        try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
+            work(walnut);
+            String leader = walnut.status().leaderId();
+            if (!leader.isEmpty() && !leader.equals("n1")) {
+                cluster.kill(leader);
+                work(walnut);
             }
-            try (LogReader reader = walnut.read("warm-up", 0)) {
-                while (reader.poll(READ_TIMEOUT) != null) {
-                    // Reading is all that is needed.
-                }
-            }
-            walnut.delete("warm-up");
         }
+    }
+
+    private static void work(Walnut walnut) {
+        byte[] record = new byte[1024];
+        walnut.createLogIfAbsent(LOG);
+        try (Appender appender = walnut.appender(LOG)) {
+            for (int i = 0; i < RECORDS; i++) {
+                appender.add(record);
+                if (i >= RECORDS - SINGLE_RECORDS) {
+                    appender.flush();
+                }
+            }
+        }
+        try (LogReader reader = walnut.read(LOG, 0)) {
+            while (reader.poll(READ_TIMEOUT) != null) {
+                // Reading is all that is needed.
+            }
+        }
+        walnut.delete(LOG);
     }
 }
