@@ -141,7 +141,8 @@ public final class BenchCommand implements Runnable {
                 walnut.createLogIfAbsent(log);
             }
             BenchResult result = run().measure(new BenchAppend(log, recordSize, inFlight));
-            return report(result, "append, " + recordSize + " B, " + inFlight + " in flight, " + clients + " clients");
+            return report(
+                    result, "append, " + recordSize + " B, " + inFlight + " in flight, " + BenchRun.clients(clients));
         }
     }
 
@@ -165,7 +166,7 @@ public final class BenchCommand implements Runnable {
                 }
             }
             BenchResult result = run().measure(new BenchRead(log));
-            return report(result, "read, " + clients + " clients");
+            return report(result, "read, " + BenchRun.clients(clients));
         }
     }
 

@@ -23,6 +23,9 @@ public final class WalnutCli {
 
     private WalnutCli() {}
 
+    /** Marks a command of another module that belongs below {@code walnut bench}. */
+    public interface BenchVerb {}
+
     /** The client's commands alone, without those of the node. */
     public static void main(String[] args) {
         System.exit(commandLine().execute(args));
@@ -40,6 +43,7 @@ public final class WalnutCli {
 
     static CommandLine commandLine(Terminal terminal, Object... verbs) {
         CommandLine walnut = new CommandLine(new Top());
+        CommandLine bench = new CommandLine(new BenchCommand());
         walnut.addSubcommand(new CommandLine(new LogCommand())
                         .addSubcommand(new LogCommand.Create(terminal))
                         .addSubcommand(new LogCommand.Ls(terminal))
@@ -61,12 +65,15 @@ public final class WalnutCli {
                 .addSubcommand(new CommandLine(new ClusterCommand()).addSubcommand(new ClusterCommand.Status(terminal)))
                 .addSubcommand(ExplainCommand.withVerbs(terminal))
                 .addSubcommand(ContextCommand.withVerbs(terminal))
-                .addSubcommand(new CommandLine(new BenchCommand())
-                        .addSubcommand(new BenchCommand.Append(terminal))
+                .addSubcommand(bench.addSubcommand(new BenchCommand.Append(terminal))
                         .addSubcommand(new BenchCommand.Read(terminal))
                         .addSubcommand(new BenchCommand.E2e(terminal)));
         for (Object verb : verbs) {
-            walnut.addSubcommand(verb);
+            if (verb instanceof BenchVerb) {
+                bench.addSubcommand(verb);
+            } else {
+                walnut.addSubcommand(verb);
+            }
         }
         walnut.addSubcommand(new AutoComplete.GenerateCompletion());
         setVersion(walnut);

@@ -2,6 +2,7 @@ package io.walnut.node;
 
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
+import io.walnut.node.bench.ClusterBenchCommand;
 import io.walnut.node.local.AotCacheCommand;
 import io.walnut.node.local.DemoCommand;
 import io.walnut.node.local.DownCommand;
@@ -39,6 +40,7 @@ public final class Main {
                 new UpCommand(),
                 new DownCommand(),
                 new DemoCommand(),
+                new ClusterBenchCommand(),
                 new AotCacheCommand()));
         ServiceLoader.load(Verb.class).forEach(verbs::add);
         return WalnutCli.commandLine(verbs.toArray());

@@ -68,7 +68,8 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
         this(LocalCluster.create(directory, NodeSettings.of(size)));
     }
 
-    ProcessCluster(LocalCluster local) throws IOException {
+    /** Takes ownership of a cluster that has settings of its own. */
+    public ProcessCluster(LocalCluster local) throws IOException {
         this.local = local;
         this.nodes = local.nodes().stream().map(ProcessCluster::node).toList();
         for (NodeLayout layout : local.nodes()) {

@@ -31,6 +31,11 @@ public final class BenchRun {
         this.connect = connect;
     }
 
+    /** Returns "1 client", "2 clients" and so on. */
+    public static String clients(int count) {
+        return count + (count == 1 ? " client" : " clients");
+    }
+
     /** Collects the latencies of one client. An operation counts if it ends within the measurement. */
     static final class Meter {
         private final long fromNanos;

@@ -4,6 +4,7 @@ import java.awt.Color;
 import java.awt.Graphics2D;
 import java.awt.RenderingHints;
 import java.awt.image.BufferedImage;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -60,8 +61,7 @@ public final class Plot {
         if (directory == null || !Files.isDirectory(directory) || !Files.isWritable(directory)) {
             throw new ParameterException(command, "--plot: cannot write into " + directory);
         }
-        System.setProperty("java.awt.headless", "true");
-        drawOnce(command);
+        requireDrawing("--plot", command);
         return new Plot(file);
     }
 
@@ -69,7 +69,8 @@ public final class Plot {
      * Draws an empty chart. So a Java without fonts fails now, not after an hour of measuring. This also loads the classes for
      * drawing, which is no longer possible when the process is shutting down.
      */
-    private static void drawOnce(CommandLine command) {
+    public static void requireDrawing(String option, CommandLine command) {
+        System.setProperty("java.awt.headless", "true");
         try {
             XYChart chart = chart("", "");
             line(chart, "a", List.of(1.0, 2.0), List.of(1.0, 2.0));
@@ -78,11 +79,21 @@ public final class Plot {
             ImageIO.write(image, "png", OutputStream.nullOutputStream());
         } catch (IOException | RuntimeException | LinkageError | InternalError e) {
             throw new ParameterException(
-                    command, "--plot: this Java cannot draw (it needs its java.desktop module and some font): " + e, e);
+                    command,
+                    option + ": this Java cannot draw (it needs its java.desktop module and some font): " + e,
+                    e);
         }
     }
 
     public void draw(List<Series> results) throws IOException {
+        if (results.stream().allMatch(result -> result.latencies().getTotalCount() == 0)) {
+            throw new IOException("no latencies were measured, so " + file + " is not drawn");
+        }
+        Files.write(file, png(results));
+    }
+
+    /** Returns the image. At least one series must have latencies. */
+    public static byte[] png(List<Series> results) throws IOException {
         Map<String, List<Series>> workloads = new LinkedHashMap<>();
         for (Series result : results) {
             if (result.latencies().getTotalCount() > 0) {
@@ -91,18 +102,16 @@ public final class Plot {
                         .add(result);
             }
         }
-        if (workloads.isEmpty()) {
-            throw new IOException("no latencies were measured, so " + file + " is not drawn");
-        }
         int width = 2 * CHART_WIDTH;
         int height = workloads.size() * CHART_HEIGHT;
-        try (OutputStream target = Files.newOutputStream(file)) {
+        try (ByteArrayOutputStream target = new ByteArrayOutputStream()) {
             BufferedImage image = new BufferedImage(width, height, BufferedImage.TYPE_INT_RGB);
             Graphics2D graphics = image.createGraphics();
             graphics.setRenderingHint(RenderingHints.KEY_ANTIALIASING, RenderingHints.VALUE_ANTIALIAS_ON);
             paint(workloads, graphics);
             graphics.dispose();
             ImageIO.write(image, "png", target);
+            return target.toByteArray();
         }
     }
 

@@ -1,4 +1,4 @@
-/** The command {@code walnut wal bench}: runs the benchmark of the engine, prints the results, and draws charts of them. */
+/** The commands {@code walnut wal bench} and {@code walnut bench cluster}, which measure the engine and a local cluster. */
 @NullMarked
 package io.walnut.node.bench;
 

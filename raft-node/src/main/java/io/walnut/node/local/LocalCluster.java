@@ -21,7 +21,7 @@ public final class LocalCluster implements AutoCloseable {
     static final int MAX_NODES = 9;
 
     /** The time limit for a start on a slow or busy machine. Nodes that cannot start end long before. */
-    static final Duration START_TIMEOUT = Duration.ofMinutes(5);
+    public static final Duration START_TIMEOUT = Duration.ofMinutes(5);
 
     /** An environment variable with further JVM options of each node, separated by spaces. */
     private static final String JAVA_OPTIONS = "WALNUT_NODE_JAVA_OPTS";

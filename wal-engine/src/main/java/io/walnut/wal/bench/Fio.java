@@ -4,6 +4,7 @@ import io.walnut.wal.bench.RowResult.Reference;
 import io.walnut.wal.bench.RowResult.Unit;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Measures the disk with the program {@code fio}, on a file that has been written before. Returns nothing if fio is not
  * installed.
  */
-final class Fio {
+public final class Fio {
     private static final String FILE = "fio.tmp";
     private static final int FILE_MIB = 512;
     // Fields in a line of --output-format=terse, version 3.
@@ -31,6 +32,16 @@ final class Fio {
     Fio(Path directory, Consumer<String> notes) {
         this.directory = directory;
         this.notes = notes;
+    }
+
+    /** Measures durable writes of 4 KiB per second, one at a time, and deletes the file. If it returns null, a note says why. */
+    public static @Nullable Reference probe(Path directory, Duration length, Consumer<String> notes)
+            throws IOException {
+        try {
+            return new Fio(directory, notes).durableWrites(4, 1, Unit.OPS_PER_SECOND, length);
+        } finally {
+            Files.deleteIfExists(directory.resolve(FILE));
+        }
     }
 
     /** Measures sequential O_DIRECT+O_DSYNC writes of {@code kib} KiB with {@code depth} in flight. */

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -44,14 +45,28 @@ public final class SystemCallFault extends NamedFault {
     private final Victims victims;
     private final String calls;
     private final String injection;
+    /** Whether to hit calls on any file, not only on the data files that exist when the fault begins. */
+    private final boolean anyFile;
 
     private final Map<Node, Process> tracers = new LinkedHashMap<>();
 
     private SystemCallFault(String name, FaultClass faultClass, Victims victims, String calls, String injection) {
+        this(name, faultClass, victims, calls, injection, false);
+    }
+
+    private SystemCallFault(
+            String name, FaultClass faultClass, Victims victims, String calls, String injection, boolean anyFile) {
         super(name, faultClass);
+        this.anyFile = anyFile;
         this.victims = victims;
         this.calls = calls;
         this.injection = injection;
+    }
+
+    /** Delays each write and sync of a random node, also in new segments, which a busy node starts every second. */
+    public static Fault slowDisk(Duration delay) {
+        String injection = "delay_enter=" + TimeUnit.MICROSECONDS.convert(delay);
+        return new SystemCallFault("slow-disk-one", FaultClass.SLOW_DISK, Victims.ONE, DISK, injection, true);
     }
 
     public static List<Fault> all() {
@@ -101,7 +116,8 @@ public final class SystemCallFault extends NamedFault {
         Path trace = Files.createTempFile("walnut-chaos-", ".strace");
         List<String> command = new ArrayList<>(List.of("strace", "-f", "-qq", "-o", trace.toString()));
         command.addAll(List.of("-p", Long.toString(pid.getAsLong())));
-        for (Path file : NodeFiles.ALL.in(files.directory(node))) {
+        List<Path> only = anyFile ? List.of() : NodeFiles.ALL.in(files.directory(node));
+        for (Path file : only) {
             Path inside = files.directoryInside(node)
                     .resolve(files.directory(node).relativize(file).toString());
             command.addAll(List.of("-P", inside.toString()));

@@ -1,0 +1,230 @@
+package io.walnut.node.bench;
+
+import io.walnut.cli.ExitCode;
+import io.walnut.cli.OutputOption;
+import io.walnut.cli.WalnutCli;
+import io.walnut.cli.bench.Plot;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.node.bench.ClusterPlan.Row;
+import io.walnut.node.local.LocalCluster;
+import io.walnut.node.local.ThrowawayCluster;
+import io.walnut.wal.bench.Fio;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut bench cluster}: starts three nodes, measures them and deletes them. */
+@Command(
+        name = "cluster",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Start three nodes on this machine and measure latency, throughput, reads, failover and idle CPU. If fio is"
+                    + " installed, it measures the disk first.",
+            "Takes about three minutes. The nodes and their files are removed afterwards, also after Ctrl-C."
+        })
+public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.BenchVerb {
+    private static final int MAX_SECONDS = 86_400;
+    private static final int MAX_FIO_SECONDS = 3;
+
+    @Option(
+            names = "--rows",
+            paramLabel = "ROW",
+            split = ",",
+            description = "Rows to measure: latency, clients, idle, saturated-1k, saturated-100, half-load, read,"
+                    + " catch-up, failover, or all (default: all but catch-up).")
+    List<String> rows = List.of();
+
+    @Option(
+            names = "--window",
+            paramLabel = "SECONDS",
+            defaultValue = "4",
+            description = "Length of each of the three windows of a row (default: ${DEFAULT-VALUE}).")
+    double window;
+
+    @Option(
+            names = "--warm-up",
+            paramLabel = "SECONDS",
+            defaultValue = "30",
+            description = "How long to run a mixed load before the first row (default: ${DEFAULT-VALUE}).")
+    double warmUp;
+
+    @Option(
+            names = "--row-warm-up",
+            paramLabel = "SECONDS",
+            defaultValue = "2",
+            description = "How long to run each row before measuring (default: ${DEFAULT-VALUE}).")
+    double rowWarmUp;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            defaultValue = ".",
+            description =
+                    "Directory on the disk to measure. A default run needs 13 GB (default: the current directory).")
+    Path directory = Path.of(".");
+
+    @Option(
+            names = "--heap",
+            paramLabel = "SIZE",
+            defaultValue = "1g",
+            description = "Heap of each node (default: ${DEFAULT-VALUE}).")
+    String heap = "1g";
+
+    @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
+    @Nullable
+    Path json;
+
+    @Option(names = "--html", paramLabel = "FILE", description = "Also write a self-contained page with plots.")
+    @Nullable
+    Path html;
+
+    @Mixin
+    OutputOption format;
+
+    @Spec
+    CommandSpec spec;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        ClusterPlan plan = plan();
+        checkFiles(plan);
+        CommandLine command = spec.commandLine();
+        Machine machine = Machine.of(directory);
+        ClusterReport report = new ClusterReport(machine, plan, format.output(), command.getOut(), command.getErr());
+        if (machine.fileSystem().equals("tmpfs")) {
+            report.note(directory + " is in memory, where a sync costs nothing; name a disk with --dir");
+        }
+        int code = ExitCode.OK;
+        try (ThrowawayCluster throwaway = new ThrowawayCluster(create(), false)) {
+            try {
+                measure(throwaway, plan, report);
+                throwaway.done();
+            } catch (IOException | WalnutException e) {
+                if (throwaway.interrupted()) {
+                    return ExitCode.FAILURE; // the signal decides the exit code
+                }
+                report.note("the run ended early: " + e.getMessage());
+                report.note("the output of the nodes is kept in "
+                        + throwaway.cluster().directory());
+                code = ExitCode.FAILURE;
+            }
+        }
+        report.end();
+        if (json != null) {
+            Files.writeString(json, report.json() + "\n");
+        }
+        if (html != null) {
+            Files.writeString(html, report.html());
+        }
+        return code;
+    }
+
+    private static void measure(ThrowawayCluster throwaway, ClusterPlan plan, ClusterReport report)
+            throws IOException, InterruptedException {
+        LocalCluster cluster = throwaway.cluster();
+        Duration fioTime =
+                Duration.ofSeconds(Math.min(MAX_FIO_SECONDS, plan.window().toSeconds()));
+        throwaway.guard(() -> report.begin(Fio.probe(cluster.directory(), fioTime, report::note)));
+        throwaway.guard(cluster::start);
+        cluster.awaitReady(LocalCluster.START_TIMEOUT);
+        try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
+            new ClusterBench(throwaway, walnut, plan, report).run();
+        }
+    }
+
+    private LocalCluster create() throws IOException {
+        Path own = Files.createTempDirectory(directory, "walnut-bench-");
+        try {
+            return LocalCluster.create(
+                    own, LocalCluster.Settings.ofNodes(ClusterPlan.NODES).heap(heap));
+        } catch (IOException e) {
+            Files.deleteIfExists(own);
+            throw e;
+        }
+    }
+
+    private ClusterPlan plan() {
+        if (!heap.matches("[1-9]\\d{0,11}[kKmMgG]?")) {
+            throw wrong("--heap is " + heap + "; expected a size such as 512m or 1g");
+        }
+        List<Row> chosen = rows.isEmpty()
+                ? List.copyOf(EnumSet.complementOf(EnumSet.of(Row.CATCH_UP)))
+                : rows.stream().flatMap(name -> rowsNamed(name).stream()).toList();
+        return new ClusterPlan(
+                chosen,
+                time("--warm-up", warmUp, 0),
+                time("--row-warm-up", rowWarmUp, 0),
+                time("--window", window, 0.1),
+                heap);
+    }
+
+    private List<Row> rowsNamed(String name) {
+        List<Row> named = Arrays.stream(Row.values())
+                .filter(row -> name.equals("all") || name.equals(row.id()))
+                .toList();
+        if (named.isEmpty()) {
+            throw wrong("--rows has '" + name + "'; expected all, or some of "
+                    + Arrays.stream(Row.values()).map(Row::id).collect(Collectors.joining(",")));
+        }
+        return named;
+    }
+
+    private Duration time(String option, double seconds, double min) {
+        if (Double.isNaN(seconds) || seconds < min || seconds > MAX_SECONDS) {
+            throw wrong(
+                    option + " is " + seconds + "; expected " + Figure.text(min) + " to " + MAX_SECONDS + " seconds");
+        }
+        return Duration.ofMillis(Math.round(seconds * 1e3));
+    }
+
+    private void checkFiles(ClusterPlan plan) throws IOException {
+        if (!isWritableDirectory(directory)) {
+            throw wrong("--dir is " + directory + "; expected an existing, writable directory");
+        }
+        if (json != null) {
+            requireWritable("--json", json);
+        }
+        if (html != null) {
+            requireWritable("--html", html);
+            Plot.requireDrawing("--html", spec.commandLine());
+        }
+        long free = Files.getFileStore(directory).getUsableSpace();
+        if (free < plan.neededBytes()) {
+            throw new IOException(directory.toRealPath() + " has " + Figure.text(free / 1e9)
+                    + " GB free; this run needs about " + Figure.text(plan.neededBytes() / 1e9)
+                    + " GB. Choose another --dir or a shorter --window");
+        }
+    }
+
+    private void requireWritable(String option, Path file) {
+        boolean writable = Files.exists(file)
+                ? Files.isWritable(file) && !Files.isDirectory(file)
+                : isWritableDirectory(file.toAbsolutePath().getParent());
+        if (!writable) {
+            throw wrong(option + " is " + file + "; expected a writable file in an existing directory");
+        }
+    }
+
+    private static boolean isWritableDirectory(@Nullable Path path) {
+        return path != null && Files.isDirectory(path) && Files.isWritable(path);
+    }
+
+    private ParameterException wrong(String message) {
+        return new ParameterException(spec.commandLine(), message);
+    }
+}
