@@ -27,10 +27,11 @@ final class LeaderSearch {
 
     /** Returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
     void after(String failed, Runnable onFound) {
-        CompletableFuture<String> fresh = new CompletableFuture<>();
-        CompletableFuture<String> found = running.updateAndGet(last -> last.isDone() ? fresh : last);
-        CompletableFuture<?> unused = found.thenRunAsync(onFound);
-        if (found.equals(fresh)) {
+        CompletableFuture<String> found = new CompletableFuture<>();
+        CompletableFuture<String> last = running.get();
+        boolean begins = last.isDone() && running.compareAndSet(last, found);
+        CompletableFuture<?> unused = running.get().thenRunAsync(onFound);
+        if (begins) {
             unused = found.orTimeout(LENGTH_MS, TimeUnit.MILLISECONDS);
             router.known().stream()
                     .filter(endpoint -> !endpoint.equals(failed))

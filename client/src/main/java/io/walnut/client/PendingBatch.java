@@ -40,6 +40,7 @@ final class PendingBatch {
         this.batch = batch;
         this.condition = condition;
         this.deadline = deadline;
+        AppendEvents.record(future);
     }
 
     int bytes() {

@@ -15,14 +15,6 @@ public class RaftBugs extends BugHelper {
         super(rule);
     }
 
-    public void readOptionDefault(RaftProperties keys) {
-        RaftServerConfigKeys.Read.setOption(keys, RaftServerConfigKeys.Read.Option.DEFAULT);
-    }
-
-    public void enableLease(RaftProperties keys) {
-        RaftServerConfigKeys.Read.setLeaderLeaseEnabled(keys, true);
-    }
-
     public void purgeEarly(RaftProperties keys) {
         RaftServerConfigKeys.Log.setPurgePreservationLogNum(keys, KEPT_FOR_FOLLOWERS);
         RaftServerConfigKeys.Log.setPurgeGap(keys, 1);

@@ -1,6 +1,7 @@
 package io.walnut.node.metrics;
 
-import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import jdk.jfr.Category;
 import jdk.jfr.Description;
 import jdk.jfr.Enabled;
@@ -25,8 +26,8 @@ public final class AppendTrace {
 
     private final AppendEvent event = new AppendEvent();
     private final long arrivedNanos;
-    /** For each step, the time from the arrival until it first happened; 0 if it has not. */
-    private final AtomicLongArray after = new AtomicLongArray(Step.values().length);
+    /** For each step, the time from the arrival until it first happened. */
+    private final Map<Step, Long> after = new ConcurrentHashMap<>();
 
     private AppendTrace(long arrivedNanos, int batches, long bytes) {
         this.arrivedNanos = arrivedNanos;
@@ -48,7 +49,7 @@ public final class AppendTrace {
     }
 
     public void reached(Step step) {
-        after.compareAndSet(step.ordinal(), 0, System.nanoTime() - arrivedNanos);
+        after.putIfAbsent(step, System.nanoTime() - arrivedNanos);
     }
 
     /** Writes the event. */
@@ -67,7 +68,7 @@ public final class AppendTrace {
     }
 
     private long at(Step step) {
-        return after.get(step.ordinal());
+        return after.getOrDefault(step, 0L);
     }
 
     @Name("walnut.Append")

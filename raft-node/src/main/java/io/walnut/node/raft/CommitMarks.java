@@ -15,6 +15,8 @@ import org.apache.ratis.server.impl.LeaderSeam;
  */
 final class CommitMarks {
     private static final Duration DELAY = Duration.ofMillis(100);
+    /** A mark would delay the entries in flight by a sync, so it is put off this often while there are any. */
+    private static final int ATTEMPTS = 10;
 
     private final RaftServer.Division division;
     private final ScheduledExecutorService timer;
@@ -30,15 +32,24 @@ final class CommitMarks {
     void applied(long index) {
         committed = index;
         if (division.getInfo().isLeader() && due.compareAndSet(false, true)) {
-            try {
-                var _ = timer.schedule(this::mark, DELAY.toMillis(), TimeUnit.MILLISECONDS);
-            } catch (RejectedExecutionException e) {
-                // The member is stopping. The next leader writes a mark.
-            }
+            markLater(1);
         }
     }
 
-    private void mark() {
+    private void markLater(int attempt) {
+        try {
+            var _ = timer.schedule(() -> mark(attempt), DELAY.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (RejectedExecutionException e) {
+            // The member is stopping. The next leader writes a mark.
+        }
+    }
+
+    private void mark(int attempt) {
+        if (attempt < ATTEMPTS
+                && division.getRaftLog().getNextIndex() > division.getRaftLog().getLastCommittedIndex() + 1) {
+            markLater(attempt + 1);
+            return;
+        }
         due.set(false);
         LeaderSeam.markCommitted(division, committed);
     }

@@ -64,6 +64,7 @@ final class AppendStream implements StreamObserver<AppendRequest> {
     }
 
     /** Runs in the thread of the socket. A request that may have to wait goes to another thread, and later ones queue behind it. */
+    @SuppressWarnings("FutureReturnValueIgnored") // the inner future is returned
     private CompletableFuture<AppendResponse> append(AppendRequest request) {
         CompletableFuture<AppendResponse> answer =
                 aside.isDone() ? appends.appendAtOnce(request, deadline, this::takeNext) : null;

@@ -181,7 +181,8 @@ class RaftGroupNodeTest {
         @Override
         public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
             seen.incrementAndGet();
-            return CompletableFuture.supplyAsync(() -> next.handle(call)).join();
+            return CompletableFuture.completedFuture(call)
+                    .thenComposeAsync(same -> next.handle(same).thenApply(MessageLite.class::cast));
         }
     }
 

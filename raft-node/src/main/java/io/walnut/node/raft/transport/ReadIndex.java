@@ -19,7 +19,7 @@ public final class ReadIndex {
 
     // Guarded by this.
     private @Nullable RaftPeerId asked;
-    private final Set<CompletableFuture<Long>> questions = new HashSet<>();
+    private final Set<Object> questions = new HashSet<>();
     private @Nullable CompletableFuture<Long> next;
 
     public ReadIndex(RaftServer.Division division) {
@@ -41,6 +41,7 @@ public final class ReadIndex {
 
     private void askNext() {
         RaftPeerId leader = division.getInfo().getLeaderId();
+        Object question = new Object();
         CompletableFuture<Long> answer;
         synchronized (this) {
             if (!Objects.equals(leader, asked)) { // a silent leader must not hold up questions to its successor
@@ -52,11 +53,11 @@ public final class ReadIndex {
                 return;
             }
             next = null;
-            questions.add(answer);
+            questions.add(question);
         }
         var _ = ask(leader).whenComplete((index, failure) -> {
             synchronized (this) {
-                questions.remove(answer);
+                questions.remove(question);
             }
             boolean _ = failure == null ? answer.complete(index) : answer.completeExceptionally(failure);
             askNext();
