@@ -3,7 +3,6 @@ package io.walnut.client;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Asks all other nodes side by side whether they lead, after a call to one of them has failed. The pauses between attempts grow,
@@ -17,8 +16,7 @@ final class LeaderSearch {
 
     private final Transport transport;
     private final Router router;
-    private final AtomicReference<CompletableFuture<String>> running =
-            new AtomicReference<>(CompletableFuture.completedFuture(""));
+    private CompletableFuture<String> running = CompletableFuture.completedFuture(""); // guarded by this
 
     LeaderSearch(Transport transport, Router router) {
         this.transport = transport;
@@ -26,17 +24,16 @@ final class LeaderSearch {
     }
 
     /** Returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
-    void after(String failed, Runnable onFound) {
-        CompletableFuture<String> found = new CompletableFuture<>();
-        CompletableFuture<String> last = running.get();
-        boolean begins = last.isDone() && running.compareAndSet(last, found);
-        CompletableFuture<?> unused = running.get().thenRunAsync(onFound);
-        if (begins) {
-            unused = found.orTimeout(LENGTH_MS, TimeUnit.MILLISECONDS);
+    synchronized void after(String failed, Runnable onFound) {
+        if (running.isDone()) {
+            CompletableFuture<String> found =
+                    new CompletableFuture<String>().orTimeout(LENGTH_MS, TimeUnit.MILLISECONDS);
+            running = found;
             router.known().stream()
                     .filter(endpoint -> !endpoint.equals(failed))
                     .forEach(endpoint -> askLater(endpoint, found, FIRST_PAUSE_MS));
         }
+        CompletableFuture<?> unused = running.thenRunAsync(onFound);
     }
 
     private void askLater(String endpoint, CompletableFuture<String> found, long pauseMs) {
