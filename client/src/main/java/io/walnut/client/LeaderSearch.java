@@ -5,7 +5,7 @@ import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Asks all other nodes side by side whether they lead, after a call to one of them has failed. The pauses between attempts grow,
+ * Asks all nodes side by side whether they lead, after a call to one of them has failed. The pauses between attempts grow,
  * so the attempts alone would find a new leader late. A client runs one search at a time. Thread-safe.
  */
 final class LeaderSearch {
@@ -23,7 +23,7 @@ final class LeaderSearch {
         this.router = router;
     }
 
-    /** Returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
+    /** Asks all but {@code failed}, and returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
     synchronized void after(String failed, Runnable onFound) {
         if (running.isDone()) {
             CompletableFuture<String> found =

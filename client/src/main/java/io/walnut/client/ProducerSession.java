@@ -52,6 +52,8 @@ final class ProducerSession {
     /** True from a broken stream until the pause before the next one is over. */
     private boolean pausing;
 
+    private @Nullable ScheduledFuture<?> pause;
+
     private boolean producerAbandoned;
 
     /** Written under the lock, but read without it for every record. */
@@ -255,13 +257,17 @@ final class ProducerSession {
         }
         pausing = true;
         try {
-            ScheduledFuture<?> unused = timer.schedule(pipeline::pauseEnded, pauseMillis, TimeUnit.MILLISECONDS);
+            pause = timer.schedule(pipeline::pauseEnded, pauseMillis, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
             stop(Errors.unavailable("log '" + log + "': the client was closed", e));
         }
     }
 
     void pauseEnded() {
+        if (!pausing || pause == null) {
+            return; // a search has found the leader, but so has this session
+        }
+        pause.cancel(false);
         pausing = false;
         expire(deadline -> !deadline.leavesAnAttemptAfter(0));
         sendUnsent();

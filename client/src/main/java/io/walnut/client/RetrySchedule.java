@@ -59,7 +59,8 @@ final class RetrySchedule {
             transport.failed(endpoint);
             if (onLeaderFound != null && !searched) {
                 searched = true;
-                search.after(endpoint, onLeaderFound);
+                // A leader that left an append unanswered may still say that it leads. A node that refused it may win.
+                search.after(failure.mayHaveBeenApplied() ? endpoint : "", onLeaderFound);
             }
         }
         return router.failed(endpoint, leaderAddress, failure);

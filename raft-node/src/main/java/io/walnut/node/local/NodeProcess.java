@@ -118,8 +118,10 @@ final class NodeProcess {
         command.addAll(TUNING);
         command.addAll(jvmOptions);
         if (jvmOptions.stream().noneMatch(option -> COLLECTOR.matcher(option).matches())) {
-            command.addAll(
-                    List.of("-XX:+UseParallelGC", "-XX:InitialTenuringThreshold=1", "-XX:MaxTenuringThreshold=1"));
+            command.add("-XX:+UseParallelGC");
+            if (jvmOptions.stream().noneMatch(option -> option.contains("Tenur"))) {
+                command.addAll(List.of("-XX:InitialTenuringThreshold=1", "-XX:MaxTenuringThreshold=1"));
+            }
         }
         command.addAll(List.of(
                 "--enable-native-access=ALL-UNNAMED",

@@ -11,7 +11,7 @@ public final class CatchUpPace {
     /** Preparing a page is about a fifth of the work that it causes, so this leaves appends nine tenths of the processors. */
     private static final int SHARE = 50;
 
-    private static final long LONGEST_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long LONGEST_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
     /** A reader is far behind if it needs more pages than this. */
     private static final int NEAR_PAGES = 16;
 

@@ -46,13 +46,14 @@ final class GroupRequests {
     }
 
     /** {@link RaftGroupNode#submit}. */
+    @SuppressWarnings("FutureReturnValueIgnored") // it is returned
     CompletableFuture<Applied> submit(ByteBuffer command, boolean staged, @Nullable AppendTrace trace) {
         if (!command.hasRemaining() || command.remaining() > options.maxEntryBytes()) {
             throw new IllegalArgumentException(
                     "command of " + command.remaining() + " bytes is not in 1.." + options.maxEntryBytes());
         }
         Submission submission = new Submission(command, staged, trace);
-        return send(submission)
+        return Applier.appending(division, () -> send(submission))
                 .handle((reply, failure) -> outcome(submission, reply, failure))
                 .thenApply(reply -> new Applied(
                         reply.getLogIndex(), reply.getMessage().getContent().asReadOnlyByteBuffer()));

@@ -25,6 +25,9 @@ final class Appends {
     // An error response must be sent before the client's own deadline ends the call.
     private static final long ANSWER_MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+    /** Checking a larger batch would hold up the other connections of a thread. */
+    private static final int QUICK_BYTES = 1 << 20;
+
     private final NodeLogs logs;
     private final LogLookup lookup;
     private final Quotas quotas;
@@ -58,7 +61,7 @@ final class Appends {
     CompletableFuture<AppendResponse> appendAtOnce(
             AppendRequest request, @Nullable Deadline callDeadline, Runnable admitted) {
         Quotas.Use use = logs.find(logOf(request)).map(log -> use(request, log)).orElse(null);
-        return use == null || use.policy().codec() != 0 || quotas.applyTo(use)
+        return use == null || use.bytes() > QUICK_BYTES || use.policy().codec() != 0 || quotas.applyTo(use)
                 ? null
                 : append(request, use, callDeadline, admitted);
     }
@@ -81,7 +84,7 @@ final class Appends {
                     ? item(request, known.log(), known.policy())
                     : admit(List.of(request)).getFirst();
             answer = logs.append(item, deadlineNanos(callDeadline), once);
-        } catch (RequestException | ExecutionException | IllegalStateException e) {
+        } catch (RequestException | ExecutionException | RuntimeException | Error e) {
             answer = CompletableFuture.failedFuture(e);
         }
         return answer.whenComplete((_, failure) -> {

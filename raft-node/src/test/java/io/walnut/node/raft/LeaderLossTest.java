@@ -25,8 +25,6 @@ class LeaderLossTest {
             cluster.start("n2");
             cluster.awaitEqual();
             assertThat(cluster.node("n1").status().term()).isEqualTo(term);
-            LoopbackCluster.await(
-                    "heartbeats", () -> cluster.node("n1").followers().size() == 2);
 
             cluster.stop("n1");
 

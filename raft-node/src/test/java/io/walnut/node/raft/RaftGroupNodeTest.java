@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -183,6 +184,37 @@ class RaftGroupNodeTest {
             seen.incrementAndGet();
             return CompletableFuture.completedFuture(call)
                     .thenComposeAsync(same -> next.handle(same).thenApply(MessageLite.class::cast));
+        }
+    }
+
+    @Test
+    void aLeaderHearsAllFollowersWhileAnAppendWaitsForTheDisk() throws Exception {
+        MessageGate gate = new MessageGate();
+        try (LoopbackCluster cluster = LoopbackCluster.started(
+                directory,
+                3,
+                options -> options.withElectionTimeout(Duration.ofSeconds(2))
+                        .withPeerCalls(List.of(gate.of(options.nodeId()))))) {
+            cluster.submit("first");
+            cluster.awaitEqual();
+            RaftGroupNode leader = cluster.node(cluster.awaitLeader());
+            gate.holdAnswersTo(leader.status().nodeId());
+            var applied = leader.submit(ByteBuffer.wrap(new byte[] {'x'}));
+            long last = leader.status().lastIndex();
+            await("the local sync", () -> leader.status().durableIndex() >= last);
+
+            var _ = Applier.appending(leader.division(), () -> {
+                synchronized (leader.division()) {
+                    gate.release();
+                    await(
+                            "both answers",
+                            () -> leader.status().matchIndexes().values().stream()
+                                    .allMatch(index -> index >= last));
+                    return last;
+                }
+            });
+
+            assertThat(applied).succeedsWithin(LoopbackCluster.DEADLINE);
         }
     }
 

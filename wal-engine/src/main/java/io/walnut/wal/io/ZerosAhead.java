@@ -2,6 +2,7 @@ package io.walnut.wal.io;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps small durable writes to a reserved file fast. The first write to a reserved block also changes the file's metadata, which
@@ -14,8 +15,9 @@ final class ZerosAhead {
     private static final int SMALL_IN_A_ROW = 8;
 
     private static final int AHEAD_BYTES = 1 << 20;
-    private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(AHEAD_BYTES);
+    private static @Nullable ByteBuffer shared;
 
+    private final ByteBuffer zeros = sharedZeros();
     private final long length;
     /** Invariant: no write to this position or a later one has begun, so zeros there replace nothing. */
     private long untouched;
@@ -30,6 +32,14 @@ final class ZerosAhead {
         this.length = length;
     }
 
+    /** Not a constant, because a class that lacks memory while it is initialized can never be used again. */
+    private static synchronized ByteBuffer sharedZeros() {
+        if (shared == null) {
+            shared = ByteBuffer.allocateDirect(AHEAD_BYTES);
+        }
+        return shared;
+    }
+
     /** Must be called before each write that does not call {@link #beforeDurable}. */
     synchronized void touch(long end) {
         untouched = Math.max(untouched, end);
@@ -40,7 +50,7 @@ final class ZerosAhead {
         small = bytes <= SMALL_BYTES ? Math.min(small + 1, SMALL_IN_A_ROW) : 0;
         if (small == SMALL_IN_A_ROW && position + bytes > untouched && untouched < length) {
             int count = (int) Math.min(AHEAD_BYTES, length - untouched);
-            file.write(ZEROS.slice(0, count), untouched);
+            file.write(zeros.slice(0, count), untouched);
             untouched += count;
         }
         touch(position + bytes);

@@ -3,6 +3,7 @@ package io.walnut.node.raft.transport;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotSend;
 import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.PeerLink;
 import io.walnut.node.raft.transport.wire.Warnings;
 import java.io.File;
 import java.io.IOException;
@@ -40,6 +41,9 @@ final class DiskReader {
     /** The follower needed a snapshot, and now has everything up to this entry. */
     record Installed(TermIndex last) implements Next {}
 
+    /** All of a snapshot was sent, and the follower may have installed it. Asking is cheaper than sending a newer one. */
+    record Unanswered(TermIndex last) implements Next {}
+
     DiskReader(FollowerAppender appender) {
         this.appender = appender;
     }
@@ -61,7 +65,7 @@ final class DiskReader {
         try {
             SnapshotInfo snapshot = appender.shouldInstallSnapshot();
             if (snapshot != null) {
-                return install(snapshot) ? new Installed(snapshot.getTermIndex()) : null;
+                return install(snapshot);
             }
             TermIndex previous = known != null ? known : appender.getPrevious(first);
             if (previous == null && first > RaftLog.LEAST_VALID_LOG_INDEX) {
@@ -115,7 +119,7 @@ final class DiskReader {
     }
 
     /** One part is in flight at a time: a follower of Ratis that gets a part after a failed one no longer stands for election. */
-    private boolean install(SnapshotInfo snapshot) throws IOException, ExecutionException, InterruptedException {
+    private @Nullable Next install(SnapshotInfo snapshot) throws IOException, ExecutionException, InterruptedException {
         if (appender.log != null) {
             appender.log.catchingUp().began(appender.getFollowerId(), snapshot.getIndex());
         }
@@ -128,20 +132,28 @@ final class DiskReader {
             var answer =
                     appender.transport.call(appender.getFollowerId(), Lane.DATA, part, InstallSnapshotReplyProto.class);
             part = parts.hasNext() ? parts.next() : null;
-            InstallSnapshotReplyProto reply = answer.get(); // the link limits the time
+            InstallSnapshotReplyProto reply;
+            try {
+                reply = answer.get(); // the link limits the time
+            } catch (ExecutionException e) {
+                if (part != null || e.getCause() instanceof PeerLink.RefusedException) {
+                    throw e;
+                }
+                return new Unanswered(snapshot.getTermIndex());
+            }
             appender.getFollower().updateLastRpcResponseTime();
             switch (reply.getResult()) {
                 case SUCCESS -> {}
                 case ALREADY_INSTALLED -> part = null;
                 default -> {
                     appender.onFollowerTerm(reply.getTerm());
-                    return false;
+                    return null;
                 }
             }
         }
         appender.getFollower().setAttemptedToInstallSnapshot();
         appender.getServer().getRaftServerMetrics().onSnapshotInstalled();
-        return part == null;
+        return part == null ? new Installed(snapshot.getTermIndex()) : null;
     }
 
     private Iterable<InstallSnapshotRequestProto> parts(SnapshotInfo snapshot) throws IOException {

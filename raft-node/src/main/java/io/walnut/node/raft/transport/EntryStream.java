@@ -53,6 +53,7 @@ final class EntryStream {
     private boolean reading;
     private int requests;
     private long bytes;
+    private long bytesSinceHeartbeat;
 
     /** A request in flight, without its entries. */
     private record Sent(int attempt, long first, @Nullable TermIndex last, int bytes) {}
@@ -146,6 +147,7 @@ final class EntryStream {
                 matched = installed.last();
                 goBack(installed.last().getIndex() + 1);
             }
+            case DiskReader.Unanswered sent -> goBack(sent.last().getIndex() + 1);
             case null -> {
                 LOG.debug("{}: nothing can be sent now", appender, failure);
                 pause();
@@ -163,6 +165,12 @@ final class EntryStream {
         follower.updateLastRpcSendTime(false);
         notices.sent(request.getLeaderCommit(), requests > 0);
         requests++;
+        bytesSinceHeartbeat += sent.bytes;
+        if (bytesSinceHeartbeat
+                > MAX_BYTES) { // its answer says whether the disk is full, however rare regular ones are
+            bytesSinceHeartbeat = 0;
+            appender.triggerHeartbeat();
+        }
         bytes += sent.bytes;
         var _ = appender.transport
                 .call(follower.getId(), Lane.DATA, request, AppendEntriesReplyProto.class)
@@ -178,10 +186,7 @@ final class EntryStream {
         if (reply == null) {
             LOG.debug("{}: entries from {} on were not stored", appender, sent.first, failure);
             goBack(sent.first);
-            if (hasFailed) {
-                pause();
-            }
-            hasFailed = true;
+            pauseIfRepeated();
             return;
         }
         follower.updateLastRpcResponseTime();
@@ -223,16 +228,23 @@ final class EntryStream {
         forgetLost(wanted);
         long end = appender.getRaftLog().getNextIndex();
         goBack(Math.min(wanted, end));
-        if (wanted >= end
-                || wanted == first) { // if the follower has committed what this leader lacks, no request will do
+        if (wanted >= first) {
+            pauseIfRepeated(); // if the follower has committed what this leader lacks, no request will do
+        }
+    }
+
+    private void pauseIfRepeated() {
+        if (hasFailed) {
             pause();
         }
+        hasFailed = true;
     }
 
     /** The follower has refused a heartbeat that named this entry. */
     void lacks(@Nullable TermIndex entry, long wanted) {
         step(() -> {
-            if (entry != null && entry.equals(matched) && forgetLost(wanted)) {
+            // While a snapshot is installed, the follower drops the entry for a good reason.
+            if (!reading && entry != null && entry.equals(matched) && forgetLost(wanted)) {
                 goBack(wanted);
             }
         });

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
 import org.apache.ratis.server.RaftServer;
@@ -38,6 +39,8 @@ public final class Applier extends StateMachineUpdater {
     private final Thread thread;
     /** Held while the state machine is called. */
     private final ReentrantLock turn = new ReentrantLock();
+    /** Taken before the server's lock, for which no thread can wait with a time limit. */
+    private final ReentrantLock appending = new ReentrantLock();
 
     private final AtomicReference<@Nullable CompletableFuture<Long>> snapshot = new AtomicReference<>();
     private final AtomicBoolean reload = new AtomicBoolean();
@@ -97,17 +100,44 @@ public final class Applier extends StateMachineUpdater {
         return stopping ? CompletableFuture.failedFuture(closed()) : Objects.requireNonNull(taken);
     }
 
-    /** Runs a commit with the server's lock held, and then applies its entries. */
-    void afterCommit(Runnable commit) {
-        synchronized (server) {
-            deferred = true;
-            try {
-                commit.run();
-            } finally {
-                deferred = false;
+    /** Runs a leader's append, which may wait for the disk while it holds the server's lock. */
+    public static <T> T appending(RaftServer.Division division, Supplier<T> append) {
+        Applier applier = of(division);
+        if (applier == null) {
+            return append.get();
+        }
+        applier.appending.lock();
+        try {
+            return append.get();
+        } finally {
+            applier.appending.unlock();
+        }
+    }
+
+    /** Runs a commit with the server's lock held, and then applies its entries. Returns false if an append keeps that lock. */
+    boolean afterCommit(Runnable commit) {
+        try {
+            if (!appending.tryLock(BORROWED_NANOS, TimeUnit.NANOSECONDS)) {
+                return false;
             }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+        try {
+            synchronized (server) {
+                deferred = true;
+                try {
+                    commit.run();
+                } finally {
+                    deferred = false;
+                }
+            }
+        } finally {
+            appending.unlock();
         }
         notifyUpdater();
+        return true;
     }
 
     @Override

@@ -71,19 +71,15 @@ public final class LeaderSeam {
         });
     }
 
-    /** Returns false if Ratis's own thread must do it, because a change of leader or members may have to continue. */
+    /** Returns false if Ratis's own thread must do it, because it may have to wait, or to continue a change of leader or members. */
     private static boolean commitHere(RaftServerImpl server, LeaderStateImpl leader, long stored) {
         Applier applier = Applier.of(server);
         if (applier == null || !isSteady(server, leader)) {
             return false;
         }
-        // While the disk hangs, the server's lock may be held. Nothing can be committed then, and this does not wait
-        // for it.
         RaftLog log = server.getRaftLog();
-        if (Math.min(stored, log.getFlushIndex()) > log.getLastCommittedIndex()) {
-            applier.afterCommit(() -> updateCommit(leader));
-        }
-        return true;
+        return Math.min(stored, log.getFlushIndex()) <= log.getLastCommittedIndex()
+                || applier.afterCommit(() -> updateCommit(leader));
     }
 
     private static boolean isSteady(RaftServerImpl server, LeaderStateImpl leader) {
@@ -107,13 +103,16 @@ public final class LeaderSeam {
     /** Appends an entry that says that {@code index} is committed, if this member leads and has not said so yet. */
     public static void markCommitted(RaftServer.Division division, long index) {
         RaftServerImpl server = (RaftServerImpl) division;
-        synchronized (server) {
-            if (ready(server) instanceof LeaderStateImpl leader
-                    && isSteady(server, leader)
-                    && server.getRaftLog().isOpened()) {
-                server.getRaftLog().appendMetadata(leader.getCurrentTerm(), index);
-                leader.notifySenders();
+        var _ = Applier.appending(server, () -> {
+            synchronized (server) {
+                if (ready(server) instanceof LeaderStateImpl leader
+                        && isSteady(server, leader)
+                        && server.getRaftLog().isOpened()) {
+                    server.getRaftLog().appendMetadata(leader.getCurrentTerm(), index);
+                    leader.notifySenders();
+                }
             }
-        }
+            return index;
+        });
     }
 }

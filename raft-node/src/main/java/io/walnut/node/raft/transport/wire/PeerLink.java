@@ -20,7 +20,6 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
@@ -108,7 +107,7 @@ public final class PeerLink {
         void begin() {
             try {
                 var _ = CompletableFuture.supplyAsync(address, resolver).whenCompleteAsync(this::connect, loop);
-            } catch (RejectedExecutionException e) {
+            } catch (RuntimeException | Error e) {
                 end(e);
             }
         }
@@ -119,9 +118,16 @@ public final class PeerLink {
                         "cannot resolve " + (resolved == null ? failure : resolved.getHostString())));
                 return;
             }
-            ChannelFuture connecting = Sockets.connect(loop, resolved, this);
+            ChannelFuture connecting;
+            try {
+                connecting = Sockets.connect(loop, resolved, this);
+            } catch (RuntimeException | Error e) {
+                end(e);
+                return;
+            }
             channel = connecting.channel();
-            var _ = connecting.addListener(done -> {
+            // If no socket can be created, Netty calls the listener in another thread.
+            var _ = connecting.addListener(done -> loop.execute(() -> {
                 if (done.isSuccess()) {
                     greeting.frame().sendTo(connecting.channel());
                 } else { // Netty's timeout is a ConnectException, too
@@ -130,7 +136,7 @@ public final class PeerLink {
                                     ? new SocketTimeoutException(e.getMessage())
                                     : done.cause());
                 }
-            });
+            }));
         }
 
         void send(Frame request, Call call) {
@@ -220,14 +226,14 @@ public final class PeerLink {
             }
             ended = true;
             connection = null;
-            if (channel != null) {
+            if (channel != null && channel.isRegistered()) {
                 var _ = channel.close();
             }
             List<Call> failed = List.copyOf(calls.values());
             calls.clear();
             unsent.clear();
-            failed.forEach(call ->
-                    call.answer.completeExceptionally(cause instanceof IOException ? cause : new IOException(cause)));
+            failed.forEach(call -> call.answer.completeExceptionally(
+                    cause instanceof IOException ? cause : new IOException(cause.getMessage(), cause)));
         }
     }
 }

@@ -9,13 +9,15 @@ import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
@@ -24,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The port to which the other members connect. Requests on {@link Lane#DATA} are handled in the loop that reads them, which may
- * wait for the disk. Each connection of {@link Lane#CONTROL} has a thread for its requests, so that its loop never waits.
+ * wait for the disk. Each member has a thread for its requests on {@link Lane#CONTROL}, so that this loop never waits.
  */
 public final class PeerPort implements AutoCloseable {
     /** The limit for connections that have greeted. Also for those that have not, of which the oldest makes room. */
@@ -43,12 +45,15 @@ public final class PeerPort implements AutoCloseable {
 
     // Owned by the control loop.
     private final Queue<Connection> strangers = new ArrayDeque<>();
+    /** They outlive connections, because a disk that hangs would otherwise keep one thread for each. */
+    private final Map<Greeting, ThreadPoolExecutor> threads = new HashMap<>();
+
     private long connections;
 
     /**
      * Opens the port.
      *
-     * @param onDisconnected called in the control loop with the id of a member whose control connection has ended
+     * @param onDisconnected called in a loop with the id of a member whose connection has ended
      */
     public PeerPort(
             String self,
@@ -92,6 +97,25 @@ public final class PeerPort implements AutoCloseable {
         return connection;
     }
 
+    private Executor threadOf(Greeting member) {
+        threads.entrySet()
+                .removeIf(old ->
+                        !members.containsKey(old.getKey()) && old.getValue().getActiveCount() == 0);
+        return threads.computeIfAbsent(
+                member,
+                _ -> new ThreadPoolExecutor(
+                        0,
+                        1,
+                        5,
+                        TimeUnit.SECONDS,
+                        new LinkedBlockingQueue<>(PeerLink.MAX_CALLS),
+                        Thread.ofPlatform()
+                                .daemon()
+                                .name(self + "-peer-" + member.from())
+                                .factory(),
+                        new ThreadPoolExecutor.DiscardOldestPolicy()));
+    }
+
     /** Accepts no more connections. The others end with their loops. */
     @Override
     public void close() {
@@ -104,7 +128,7 @@ public final class PeerPort implements AutoCloseable {
         private final long number;
         private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
         private @Nullable Greeting greeting;
-        private @Nullable ExecutorService thread;
+        private @Nullable Executor thread;
         private volatile boolean accepted;
 
         Connection(Channel channel, long number) {
@@ -143,10 +167,7 @@ public final class PeerPort implements AutoCloseable {
                 earlier.close();
             }
             if (said.lane() == Lane.CONTROL) {
-                thread = Executors.newSingleThreadExecutor(Thread.ofPlatform()
-                        .daemon()
-                        .name(self + "-peer-" + said.from())
-                        .factory());
+                thread = threadOf(said);
                 welcome();
             } else {
                 var _ = channel.deregister().addListener(_ -> {
@@ -186,7 +207,7 @@ public final class PeerPort implements AutoCloseable {
 
         private static Frame refusal(long callId, Throwable failure) {
             Throwable cause = JavaUtils.unwrapCompletionException(failure);
-            return Frame.ofText(callId, Objects.requireNonNullElse(cause.getMessage(), cause.toString()));
+            return Frame.ofText(callId, Objects.requireNonNullElse(cause.getMessage(), "no reason given"));
         }
 
         /** Sends the answers that are due. Any thread may call it. */
@@ -208,10 +229,8 @@ public final class PeerPort implements AutoCloseable {
         }
 
         private void closed(Greeting said) {
-            if (thread != null) {
-                thread.shutdown();
-            }
-            if (members.remove(said, this) && said.lane() == Lane.CONTROL) {
+
+            if (members.remove(said, this)) {
                 onDisconnected.accept(said.from());
             }
         }

@@ -21,6 +21,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -115,6 +116,24 @@ class PeerLinkTest {
         disk.complete("answers");
         nextHeld().complete(REQUEST);
         assertThat(entries).succeedsWithin(LIMIT);
+    }
+
+    @Test
+    void aHandlerThatHangsKeepsOneThreadHoweverOftenTheMemberReconnects() throws Exception {
+        CompletableFuture<MessageLite> disk = new CompletableFuture<>();
+        AtomicInteger waiting = new AtomicInteger();
+        handler = _ -> {
+            waiting.incrementAndGet();
+            return CompletableFuture.completedFuture(disk.join());
+        };
+        PeerLink link = link(Lane.CONTROL);
+        for (int i = 0; i < 3; i++) {
+            assertThat(link.call(REQUEST, MessageLite.class, Duration.ofMillis(1)))
+                    .failsWithin(LIMIT);
+        }
+        assertThat(waiting).hasValue(1);
+        disk.complete(REQUEST);
+        assertThat(call(link)).succeedsWithin(LIMIT);
     }
 
     @Test
