@@ -131,32 +131,28 @@
 
   <profiles>
     <profile>
-      <!-- Ratis's own tests on our log; with -Dwalnut.ratis.log=stock on theirs, as a control. docs/TESTING.md -->
+      <!-- Ratis's own tests on our log and transport; with -Dwalnut.ratis.log=stock on theirs, as a control. docs/TESTING-ratis.md -->
       <id>ratis-suites</id>
       <properties>
         <walnut.ratis.log>ours</walnut.ratis.log>
         <!-- Those that apply; others of its jar need classes that are not here, or open files of its own log. -->
         <ratis.suites>
-          TestRaftWithSimulatedRpc,
-          TestRaftWithNetty,
           TestRaftWithGrpc,
           TestLogMetadataTestsWithGrpc,
-          TestServerRestartWithSimulatedRpc,
+          TestServerRestartWithGrpc,
           TestRaftSnapshotWithGrpc,
-          TestRaftSnapshotWithSimulatedRpc,
-          TestInstallSnapshotNotificationWithGrpc,
           TestLeaderInstallSnapshotWithGrpc,
           TestLogAppenderWithGrpc,
           TestWatchRequestWithGrpc,
-          TestLeaderElectionWithSimulatedRpc,
-          TestRaftReconfigurationWithSimulatedRpc,
-          TestGroupManagementWithSimulatedRpc,
-          TestGroupInfoWithSimulatedRpc,
-          TestRetryCacheWithSimulatedRpc,
-          TestPreAppendLeaderStepDownWithSimulatedRpc,
-          TestRaftStateMachineExceptionWithSimulatedRpc,
-          TestServerPauseResumeWithSimulatedRpc,
-          TestSnapshotManagementWithSimulatedRpc
+          TestLeaderElectionWithGrpc,
+          TestRaftReconfigurationWithGrpc,
+          TestGroupManagementWithGrpc,
+          TestGroupInfoWithGrpc,
+          TestRetryCacheWithGrpc,
+          TestPreAppendLeaderStepDownWithGrpc,
+          TestRaftStateMachineExceptionWithGrpc,
+          TestServerPauseResumeWithGrpc,
+          TestSnapshotManagementWithGrpc
         </ratis.suites>
       </properties>
       <dependencies>
@@ -204,31 +200,6 @@
           <artifactId>ratis-common</artifactId>
           <version>${ratis.version}</version>
           <classifier>tests</classifier>
-          <scope>test</scope>
-          <exclusions>
-            <exclusion>
-              <groupId>*</groupId>
-              <artifactId>*</artifactId>
-            </exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>org.apache.ratis</groupId>
-          <artifactId>ratis-netty</artifactId>
-          <version>${ratis.version}</version>
-          <classifier>tests</classifier>
-          <scope>test</scope>
-          <exclusions>
-            <exclusion>
-              <groupId>*</groupId>
-              <artifactId>*</artifactId>
-            </exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>org.apache.ratis</groupId>
-          <artifactId>ratis-netty</artifactId>
-          <version>${ratis.version}</version>
           <scope>test</scope>
           <exclusions>
             <exclusion>

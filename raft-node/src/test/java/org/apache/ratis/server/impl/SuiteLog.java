@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassTransform;
 import java.lang.classfile.MethodModel;
+import java.lang.classfile.instruction.ReturnInstruction;
 import java.lang.constant.ClassDesc;
 import java.lang.constant.MethodTypeDesc;
 import java.lang.invoke.MethodHandles;
@@ -13,8 +14,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
@@ -37,9 +40,16 @@ public final class SuiteLog {
 
     /** Must run before anything loads the classes that are rewritten. */
     public static void rewrite() {
+        boolean ourTransport = "ours".equals(System.getProperty(SuiteTransport.PROPERTY, System.getProperty(PROPERTY)));
+        if (ourTransport) {
+            rewriteFactory();
+        }
         rewriteInitRaftLog();
         if (WITHOUT_DATA.equals(System.getProperty(PROPERTY))) {
             rewriteData();
+        }
+        if (ourTransport) {
+            rewriteSnapshotMetric(); // last, because defining a suite may load the classes above
         }
     }
 
@@ -65,6 +75,39 @@ public final class SuiteLog {
         });
         if (hits.get() != 1) {
             throw new IllegalStateException("ServerState has " + hits + " methods initRaftLog of six parameters");
+        }
+    }
+
+    /** Passes the result of {@code ServerFactory.cast} through {@link SuiteTransport#wrap}. Neither may be loaded yet. */
+    private static void rewriteFactory() {
+        ClassDesc factory = ClassDesc.of("org.apache.ratis.server.ServerFactory");
+        ClassDesc wrapper = ClassDesc.of("org.apache.ratis.server.impl.SuiteTransport");
+        try {
+            define(
+                    MethodHandles.privateLookupIn(RaftServerRpc.class, MethodHandles.lookup()),
+                    "/org/apache/ratis/server/ServerFactory.class",
+                    ClassTransform.transformingMethodBodies(
+                            method -> method.methodName().equalsString("cast"), (code, element) -> {
+                                if (element instanceof ReturnInstruction) {
+                                    code.invokestatic(wrapper, "wrap", MethodTypeDesc.of(factory, factory));
+                                }
+                                code.with(element);
+                            }));
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException("cannot reach ServerFactory", e);
+        }
+    }
+
+    /** Has the snapshot suite check the server's count of installations, as it does for every transport but gRPC. */
+    private static void rewriteSnapshotMetric() {
+        try {
+            define(
+                    MethodHandles.privateLookupIn(GrpcConfigKeys.class, MethodHandles.lookup()),
+                    "/org/apache/ratis/grpc/TestRaftSnapshotWithGrpc.class",
+                    ClassTransform.dropping(element -> element instanceof MethodModel method
+                            && method.methodName().equalsString("verifyInstallSnapshotMetric")));
+        } catch (IllegalAccessException e) {
+            throw new IllegalStateException("cannot reach the snapshot suite", e);
         }
     }
 
