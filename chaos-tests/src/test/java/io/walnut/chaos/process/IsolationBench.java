@@ -33,8 +33,11 @@ import org.junit.jupiter.api.io.TempDir;
 class IsolationBench {
     private static final String QUOTA_BYTES = System.getProperty("quota.client-bytes", "2MiB");
     private static final int QUOTA_REQUESTS = Integer.getInteger("quota.client-requests", 300);
-    private static final int ROUNDS = Integer.getInteger("rounds", 4);
+    private static final int ROUNDS = Integer.getInteger("rounds", 8);
     private static final int RATE = 200;
+/** A round is marked if the disk took this long for a write that is not the cluster's. */
+private static final int STALL_MILLIS = 30;
+
     private static final String LOG = "shared";
     private static final Duration PHASE = Duration.ofMillis(2_500);
     private static final Duration SETTLE = Duration.ofMillis(250);
@@ -73,7 +76,7 @@ class IsolationBench {
         try (LocalCluster cluster = LocalCluster.create(directory, settings)) {
             cluster.start();
             cluster.awaitReady(Duration.ofMinutes(2));
-            try (Walnut writer = Walnut.connect(cluster.endpoints());
+            try (DiskProbe disk = new DiskProbe(directory.resolve("probe")); Walnut writer = Walnut.connect(cluster.endpoints());
                     Walnut reader = Walnut.connect(cluster.endpoints())) {
                 writer.createLog(LOG);
                 writer.createLog("flood");
@@ -85,11 +88,13 @@ class IsolationBench {
                 }
                 for (int round = 0; round < ROUNDS; round++) {
                     for (Row row : rows) {
-                        Histogram quiet = phase.call();
+                        long _ = disk.longestMillis();
+Histogram quiet = phase.call();
                         Histogram disturbed = beside(row, cluster, phase);
                         row.quiet.add(quiet);
                         row.disturbed.add(disturbed);
-                        row.ratios.add("%.1f".formatted(p99(disturbed) / p99(quiet)));
+                        long stall = disk.longestMillis();
+row.ratios.add("%.1f%s".formatted(p99(disturbed) / p99(quiet), stall < STALL_MILLIS ? "" : " (disk " + stall + " ms)"));
                     }
                 }
             }
@@ -103,7 +108,7 @@ class IsolationBench {
                 .limit(8)
                 .toList();
         try {
-            Histogram _ = latencies(writers, reader, 1_000, Duration.ofSeconds(Integer.getInteger("warm-up", 60)));
+            Histogram _ = latencies(writers, reader, 1_000, Duration.ofSeconds(Integer.getInteger("warm-up", 30)));
         } finally {
             writers.forEach(Walnut::close);
         }

@@ -1,5 +1,7 @@
 package io.walnut.chaos.process;
 
+import org.junit.jupiter.api.Timeout;
+import java.util.concurrent.TimeUnit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.cluster.ProcessCluster;
@@ -49,7 +51,7 @@ class SteadyLeaderTest {
     /** The faults since the last printed line. */
     private final List<String> faults = new ArrayList<>();
 
-    @Test
+    @Test @Timeout(value = 4, unit = TimeUnit.HOURS)
     void shortPausesAndSlowSyncsCauseNoElection(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
         LocalCluster local =
