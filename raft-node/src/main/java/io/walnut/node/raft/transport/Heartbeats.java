@@ -108,7 +108,7 @@ final class Heartbeats {
                     "node={}: cannot reach follower {}; retrying: {}",
                     appender.getServer().getId(),
                     appender.getFollowerId(),
-                    JavaUtils.unwrapCompletionException(failure).getMessage());
+                    reason(failure));
         } else if (failure == null && failing) {
             failing = false;
             LOG.info("node={}: follower {} answers again", appender.getServer().getId(), appender.getFollowerId());
@@ -116,7 +116,10 @@ final class Heartbeats {
         }
     }
 
-    private void handle(AppendEntriesReplyProto reply, long number, @Nullable TermIndex matched) {
+    /** Without the name of the system call, which Netty puts in front. */
+private static String reason(Throwable failure) { return String.valueOf(JavaUtils.unwrapCompletionException(failure).getMessage()).replaceFirst("^\\w+\\(\\.\\.\\) failed[^:]*: ", ""); }
+
+private void handle(AppendEntriesReplyProto reply, long number, @Nullable TermIndex matched) {
         appender.getFollower().updateLastRpcResponseTime();
         lastReply = reply;
         switch (reply.getResult()) {
