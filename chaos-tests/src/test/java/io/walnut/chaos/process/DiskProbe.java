@@ -1,16 +1,17 @@
 package io.walnut.chaos.process;
 
-import java.nio.file.Path;
-import java.nio.ByteBuffer;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.atomic.AtomicLong;
 import java.io.IOException;
-import java.util.concurrent.TimeUnit;
-import java.nio.file.StandardOpenOption;
-import java.util.concurrent.Future;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+
 /** Syncs one block of a file of its own 50 times a second, to show stalls of the disk that all programs on it share. */
 final class DiskProbe implements AutoCloseable {
     private final FileChannel file;
@@ -25,16 +26,25 @@ final class DiskProbe implements AutoCloseable {
 
     private void write() {
         long begin = System.nanoTime();
-        try { file.write(ByteBuffer.allocate(4096), 0); } catch (IOException e) { throw new UncheckedIOException(e); }
+        try {
+            file.write(ByteBuffer.allocate(4096), 0);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
         longestNanos.accumulateAndGet(System.nanoTime() - begin, Math::max);
     }
 
     /** Returns the longest write since the last call. */
     long longestMillis() {
-        if (writing.isDone()) { throw new IllegalStateException(writing.exceptionNow()); }
+        if (writing.isDone()) {
+            throw new IllegalStateException(writing.exceptionNow());
+        }
         return TimeUnit.NANOSECONDS.toMillis(longestNanos.getAndSet(0));
     }
 
     @Override
-    public void close() throws IOException { timer.close(); file.close(); }
+    public void close() throws IOException {
+        timer.close();
+        file.close();
+    }
 }

@@ -35,8 +35,8 @@ class IsolationBench {
     private static final int QUOTA_REQUESTS = Integer.getInteger("quota.client-requests", 300);
     private static final int ROUNDS = Integer.getInteger("rounds", 8);
     private static final int RATE = 200;
-/** A round is marked if the disk took this long for a write that is not the cluster's. */
-private static final int STALL_MILLIS = 30;
+    /** A round is marked if the disk took this long for a write that is not the cluster's. */
+    private static final int STALL_MILLIS = 30;
 
     private static final String LOG = "shared";
     private static final Duration PHASE = Duration.ofMillis(2_500);
@@ -76,7 +76,8 @@ private static final int STALL_MILLIS = 30;
         try (LocalCluster cluster = LocalCluster.create(directory, settings)) {
             cluster.start();
             cluster.awaitReady(Duration.ofMinutes(2));
-            try (DiskProbe disk = new DiskProbe(directory.resolve("probe")); Walnut writer = Walnut.connect(cluster.endpoints());
+            try (DiskProbe disk = new DiskProbe(directory.resolve("probe"));
+                    Walnut writer = Walnut.connect(cluster.endpoints());
                     Walnut reader = Walnut.connect(cluster.endpoints())) {
                 writer.createLog(LOG);
                 writer.createLog("flood");
@@ -89,12 +90,15 @@ private static final int STALL_MILLIS = 30;
                 for (int round = 0; round < ROUNDS; round++) {
                     for (Row row : rows) {
                         long _ = disk.longestMillis();
-Histogram quiet = phase.call();
+                        Histogram quiet = phase.call();
                         Histogram disturbed = beside(row, cluster, phase);
                         row.quiet.add(quiet);
                         row.disturbed.add(disturbed);
                         long stall = disk.longestMillis();
-row.ratios.add("%.1f%s".formatted(p99(disturbed) / p99(quiet), stall < STALL_MILLIS ? "" : " (disk " + stall + " ms)"));
+                        row.ratios.add("%.1f%s"
+                                .formatted(
+                                        p99(disturbed) / p99(quiet),
+                                        stall < STALL_MILLIS ? "" : " (disk " + stall + " ms)"));
                     }
                 }
             }

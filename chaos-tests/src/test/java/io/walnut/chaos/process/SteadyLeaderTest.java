@@ -1,7 +1,5 @@
 package io.walnut.chaos.process;
 
-import org.junit.jupiter.api.Timeout;
-import java.util.concurrent.TimeUnit;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.cluster.ProcessCluster;
@@ -20,8 +18,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -51,7 +51,8 @@ class SteadyLeaderTest {
     /** The faults since the last printed line. */
     private final List<String> faults = new ArrayList<>();
 
-    @Test @Timeout(value = 4, unit = TimeUnit.HOURS)
+    @Test
+    @Timeout(value = 4, unit = TimeUnit.HOURS)
     void shortPausesAndSlowSyncsCauseNoElection(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
         LocalCluster local =

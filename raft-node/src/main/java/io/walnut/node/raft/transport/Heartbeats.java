@@ -117,9 +117,12 @@ final class Heartbeats {
     }
 
     /** Without the name of the system call, which Netty puts in front. */
-private static String reason(Throwable failure) { return String.valueOf(JavaUtils.unwrapCompletionException(failure).getMessage()).replaceFirst("^\\w+\\(\\.\\.\\) failed[^:]*: ", ""); }
+    private static String reason(Throwable failure) {
+        return String.valueOf(JavaUtils.unwrapCompletionException(failure).getMessage())
+                .replaceFirst("^\\w+\\(\\.\\.\\) failed[^:]*: ", "");
+    }
 
-private void handle(AppendEntriesReplyProto reply, long number, @Nullable TermIndex matched) {
+    private void handle(AppendEntriesReplyProto reply, long number, @Nullable TermIndex matched) {
         appender.getFollower().updateLastRpcResponseTime();
         lastReply = reply;
         switch (reply.getResult()) {

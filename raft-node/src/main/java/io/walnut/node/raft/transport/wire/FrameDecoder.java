@@ -68,7 +68,7 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
         int crc = Frame.crc(fields.slice(0, Frame.HEADER_CRC_AT));
         if (first && crc != fields.getInt(Frame.HEADER_CRC_AT)) {
             throw new ProtocolException("found " + (Arrays.equals(header, HTTP_2) ? "gRPC" : "another protocol")
-                    + ", expected the greeting of a Walnut node. Clients must use the client port, and nodes the peer port;"
+                    + ", expected the greeting of a Walnut node. Clients must use the client port, and cluster.peers must name the peer port as peer-address;"
                     + " nodes of the first release must be upgraded together with all others");
         }
         verify(fields.getInt(Frame.HEADER_CRC_AT), crc);
