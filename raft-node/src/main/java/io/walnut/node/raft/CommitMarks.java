@@ -12,6 +12,9 @@ import org.apache.ratis.server.impl.LeaderSeam;
  * Has a leader write into its log how far that is committed, shortly after a commit. A restarted member applies up to the last
  * mark without waiting for a leader, and the mark proves to recovery that the entries before it were durable. Ratis would write
  * one for each commit, which doubles the syncs and messages of a single append. Thread-safe.
+ *
+ * <p>The first marks of a group and of a term are not delayed. A restarted member that finds none takes its group for new or just
+ * promoted, and counts the votes of members with an empty disk.
  */
 final class CommitMarks {
     private static final Duration DELAY = Duration.ofMillis(100);
@@ -30,15 +33,27 @@ final class CommitMarks {
 
     /** To be called in order for each applied entry that is not a mark. */
     void applied(long index) {
+        boolean first = committed == 0 && index > 0; // Ratis writes no mark for entry 0
         committed = index;
-        if (division.getInfo().isLeader() && due.compareAndSet(false, true)) {
-            markLater(1);
+        if (!division.getInfo().isLeader()) {
+            return;
+        }
+        if (!division.getInfo().isLeaderReady()) {
+            // This is the first entry of the term, which the applier's own thread applies. Its mark precedes all
+            // commands of the term.
+            if (index == division.getRaftConf().getLogEntryIndex()) {
+                LeaderSeam.markCommitted(division, index);
+            }
+        } else if (first) {
+            markLater(Duration.ZERO, ATTEMPTS);
+        } else if (due.compareAndSet(false, true)) {
+            markLater(DELAY, 1);
         }
     }
 
-    private void markLater(int attempt) {
+    private void markLater(Duration delay, int attempt) {
         try {
-            var _ = timer.schedule(() -> mark(attempt), DELAY.toMillis(), TimeUnit.MILLISECONDS);
+            var _ = timer.schedule(() -> mark(attempt), delay.toMillis(), TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
             // The member is stopping. The next leader writes a mark.
         }
@@ -47,7 +62,7 @@ final class CommitMarks {
     private void mark(int attempt) {
         if (attempt < ATTEMPTS
                 && division.getRaftLog().getNextIndex() > division.getRaftLog().getLastCommittedIndex() + 1) {
-            markLater(attempt + 1);
+            markLater(DELAY, attempt + 1);
             return;
         }
         due.set(false);

@@ -28,7 +28,14 @@ class LeaderLossTest {
 
             cluster.stop("n1");
 
-            cluster.submit("third");
+            long third = cluster.submit("third").index();
+            assertThat(cluster.node(cluster.awaitLeader())
+                            .division()
+                            .getRaftLog()
+                            .get(third - 1)
+                            .hasMetadataEntry())
+                    .as("a mark precedes the first command of a term")
+                    .isTrue();
             assertThat(cluster.state(cluster.awaitLeader()).texts()).containsExactly("first", "second", "third");
         }
     }

@@ -105,8 +105,9 @@ public final class LeaderSeam {
         RaftServerImpl server = (RaftServerImpl) division;
         var _ = Applier.appending(server, () -> {
             synchronized (server) {
-                if (ready(server) instanceof LeaderStateImpl leader
-                        && isSteady(server, leader)
+                LeaderStateImpl leader = server.getRole().getLeaderState().orElse(null);
+                if (leader != null
+                        && !server.getTransferLeadership().isSteppingDown()
                         && server.getRaftLog().isOpened()) {
                     server.getRaftLog().appendMetadata(leader.getCurrentTerm(), index);
                     leader.notifySenders();
