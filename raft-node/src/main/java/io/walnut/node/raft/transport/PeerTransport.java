@@ -197,8 +197,8 @@ final class PeerTransport implements RaftServerRpc {
             open.close();
         }
         blocking.shutdown();
+        control.close(); // first, because it hands sockets to the storing loop
         sending.close();
         storing.close();
-        control.close();
     }
 }

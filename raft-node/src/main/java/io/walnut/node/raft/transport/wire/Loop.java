@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoop;
 import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
@@ -7,6 +8,8 @@ import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
 import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
 import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -18,6 +21,8 @@ public final class Loop implements Executor, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Loop.class);
 
     final EventLoop events;
+    /** Netty leaves the sockets open if a loop is shut down while it runs a task. */
+    private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
 
     public Loop(String name) {
         events = new MultiThreadIoEventLoopGroup(
@@ -25,6 +30,12 @@ public final class Loop implements Executor, AutoCloseable {
                         new DefaultThreadFactory(name, true),
                         Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory())
                 .next();
+    }
+
+    /** Has a socket closed with this loop. */
+    void own(Channel socket) {
+        sockets.add(socket);
+        var _ = socket.closeFuture().addListener(_ -> sockets.remove(socket));
     }
 
     public boolean isCurrent() {
@@ -57,6 +68,11 @@ public final class Loop implements Executor, AutoCloseable {
     /** Closes the sockets. Does not wait long, because a disk may hold the thread. */
     @Override
     public void close() {
+        execute(() -> {
+            for (Channel socket : sockets) {
+                var _ = socket.close();
+            }
+        });
         boolean _ = events.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.SECONDS);
     }
 }

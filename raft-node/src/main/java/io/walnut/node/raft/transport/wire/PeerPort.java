@@ -171,7 +171,10 @@ public final class PeerPort implements AutoCloseable {
                 welcome();
             } else {
                 var _ = channel.deregister().addListener(_ -> {
-                    var _ = data.events.register(channel).addListener(_ -> welcome());
+                    var _ = data.events.register(channel).addListener(_ -> {
+                        data.own(channel);
+                        welcome();
+                    });
                 });
             }
         }

@@ -43,7 +43,7 @@ final class Sockets {
                 .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
                 .disableResolver()
-                .handler(initializer(_ -> frames))
+                .handler(initializer(loop, _ -> frames))
                 .connect(address);
     }
 
@@ -53,16 +53,17 @@ final class Sockets {
                 .group(loop.events)
                 .channel(Epoll.isAvailable() ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
                 .option(ChannelOption.SO_REUSEADDR, true)
-                .childHandler(initializer(frames))
+                .childHandler(initializer(loop, frames))
                 .bind(address);
     }
 
     /** Both ends build their pipeline here. A handler for TLS belongs in front of the decoder. */
     private static ChannelInitializer<Channel> initializer(
-            Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
+            Loop loop, Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
+                loop.own(channel);
                 configure(channel);
                 channel.pipeline().addLast(new FrameDecoder(), frames.apply(channel));
             }

@@ -2,6 +2,7 @@ package io.walnut.node.raft.transport.wire;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
@@ -134,6 +135,23 @@ class PeerLinkTest {
         assertThat(waiting).hasValue(1);
         disk.complete(REQUEST);
         assertThat(call(link)).succeedsWithin(LIMIT);
+    }
+
+    @Test
+    void aLoopThatIsClosedDuringATaskStillClosesItsSockets() throws Exception {
+        holdAnswers();
+        var waiting = link(Lane.DATA).call(REQUEST, MessageLite.class, Duration.ofHours(1));
+        var _ = nextHeld();
+        CompletableFuture<String> begun = new CompletableFuture<>();
+        data.execute(() -> {
+            begun.complete("a sync");
+            while (!data.events.isShuttingDown()) {
+                Thread.onSpinWait();
+            }
+        });
+        begun.get();
+        data.close();
+        assertThatThrownBy(() -> waiting.get(10, TimeUnit.SECONDS)).hasCauseInstanceOf(IOException.class);
     }
 
     @Test
