@@ -37,7 +37,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private static final int MAX_BATCHES_PER_ENTRY = 4096;
     /** Entries grow beyond this size only if more is waiting than those in flight could hold. Smaller ones overlap better. */
     private static final int GOOD_ENTRY_BYTES = 512 << 10;
-    /** With fewer bytes than this to append, an entry costs the same whatever its size, and only {@link #SMALL_ENTRIES} are in flight. */
+    /** Below this load, only {@link #SMALL_ENTRIES} entries are in flight, so that more batches share the cost of each. */
     private static final int LIGHT_LOAD_BYTES = 64 << 10;
 
     private static final int SMALL_ENTRIES = 2;

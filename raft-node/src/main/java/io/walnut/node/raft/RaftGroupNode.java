@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * This node's member of the Raft group. Thread-safe.
  *
- * <p>Futures complete in threads of Ratis, successful ones in the thread that applies entries. Code that depends on them must not
+ * <p>Futures complete in shared threads, successful ones in the thread that applies entries. Code that depends on them must not
  * block.
  */
 public final class RaftGroupNode implements AutoCloseable {

@@ -58,7 +58,7 @@ public final class DiskPace {
     }
 
     /**
-     * Compares the state of this member's log with the others. To be called about every 50 ms.
+     * Compares the state of this member's log with the others. To be called about every 50 ms, unless it is idle.
      *
      * @param last the index of the last entry in this member's log
      * @param durable the index of the last entry that is on this member's disk

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Two fields that a leader adds to its requests to a follower, for the follower's {@link PromiseKeeper}. Each is a
- * {@code TermIndexProto} in a field number that Ratis does not use; Ratis and older nodes ignore it.
+ * {@code TermIndexProto} in a field number that Ratis does not use.
  *
  * @param lastEntry the last entry of the leader's log when it made the request
  * @param remembered the last committed entry that the leader knows the follower to have acknowledged, or null if it knows none
@@ -38,7 +38,7 @@ public record LeaderNote(TermIndex lastEntry, @Nullable TermIndex remembered) {
                 .build();
     }
 
-    /** Reads the fields from a request. Returns nothing if the leader runs an older version that does not send them. */
+    /** Reads the fields from a request. Returns nothing if it has none, like most requests with entries. */
     public static Optional<LeaderNote> of(AppendEntriesRequestProto request) {
         TermIndex last = entry(request, LAST_ENTRY);
         return last == null ? Optional.empty() : Optional.of(new LeaderNote(last, entry(request, REMEMBERED)));
