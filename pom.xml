@@ -38,7 +38,7 @@
 
     <archunit.version>1.5.0</archunit.version>
     <asciitable.version>1.12.1</asciitable.version>
-    <assertj.version>3.27.6</assertj.version>
+    <assertj.version>3.27.7</assertj.version>
     <byteman.version>4.0.27</byteman.version>
     <commons-text.version>1.15.0</commons-text.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
@@ -54,7 +54,7 @@
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>5.14.1</junit.version>
     <lincheck.version>3.7</lincheck.version>
-    <logback.version>1.5.21</logback.version>
+    <logback.version>1.6.8</logback.version>
     <micrometer.version>1.18.0</micrometer.version>
     <nullaway.version>0.14.3</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
@@ -63,7 +63,7 @@
     <prometheus.version>1.4.3</prometheus.version>
     <protobuf.version>4.36.2</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
-    <slf4j.version>2.0.17</slf4j.version>
+    <slf4j.version>2.0.19</slf4j.version>
     <spring-boot.version>4.2.0</spring-boot.version>
     <testcontainers.version>2.0.5</testcontainers.version>
     <xchart.version>4.0.3</xchart.version>
@@ -93,6 +93,16 @@
         <groupId>io.walnut</groupId>
         <artifactId>walnut-wal-engine</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.nimbusds</groupId>
+        <artifactId>nimbus-jose-jwt</artifactId>
+        <version>10.10</version>
+      </dependency>
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcpkix-jdk18on</artifactId>
+        <version>1.87</version>
       </dependency>
       <dependency>
         <groupId>at.yawk.lz4</groupId>
@@ -187,7 +197,7 @@
       <dependency>
         <groupId>com.google.guava</groupId>
         <artifactId>guava</artifactId>
-        <version>33.6.0-jre</version>
+        <version>33.8.0-jre</version>
       </dependency>
       <dependency>
         <groupId>org.apache.ratis</groupId>
