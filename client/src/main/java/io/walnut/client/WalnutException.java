@@ -80,7 +80,7 @@ public abstract sealed class WalnutException extends RuntimeException {
      * client port of a node.
      */
     public static sealed class InvalidRequest extends WalnutException
-            permits OffsetMismatch, CursorMoved, CursorLeased {
+            permits OffsetMismatch, CursorMoved, CursorLeased, Unauthenticated, PermissionDenied {
         private static final long serialVersionUID = 1L;
 
         InvalidRequest(Facts facts) {
@@ -124,6 +124,24 @@ public abstract sealed class WalnutException extends RuntimeException {
         /** Returns where the cursor is. */
         public long cursorOffset() {
             return detail.getCursorOffset();
+        }
+    }
+
+    /** Thrown if the client or the node does not accept the credentials of the other. The message says which one, and why. */
+    public static final class Unauthenticated extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        Unauthenticated(Facts facts) {
+            super(facts);
+        }
+    }
+
+    /** Thrown if the caller lacks a right, which the message names. */
+    public static final class PermissionDenied extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        PermissionDenied(Facts facts) {
+            super(facts);
         }
     }
 

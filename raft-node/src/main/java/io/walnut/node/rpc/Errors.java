@@ -147,6 +147,8 @@ final class Errors {
             Map.entry(ErrorCode.ERROR_CODE_INTERNAL, Status.INTERNAL),
             Map.entry(ErrorCode.ERROR_CODE_OFFSET_MISMATCH, Status.ABORTED),
             Map.entry(ErrorCode.ERROR_CODE_CURSOR_MOVED, Status.ABORTED),
+            Map.entry(ErrorCode.ERROR_CODE_UNAUTHENTICATED, Status.UNAUTHENTICATED),
+            Map.entry(ErrorCode.ERROR_CODE_PERMISSION_DENIED, Status.PERMISSION_DENIED),
             Map.entry(ErrorCode.ERROR_CODE_CURSOR_LEASED, Status.FAILED_PRECONDITION));
 
     static Status statusOf(ErrorCode code) {
