@@ -1,10 +1,13 @@
 package io.walnut.cli;
 
+import io.walnut.cli.context.CredentialOptions;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -47,6 +50,12 @@ final class ClientOptions extends OutputOption {
             description = "Print the stack trace of a failure.")
     boolean debug;
 
+    @Mixin
+    CredentialOptions credentialOptions;
+
+    /** What the options, the variables and the context add up to. */
+    Map<String, String> credentials = Map.of();
+
     /** Whether the user named no node. */
     boolean isDefault() {
         return endpoints.equals(DEFAULT_ENDPOINTS);
@@ -70,7 +79,8 @@ final class ClientOptions extends OutputOption {
 
     private Walnut connect(Terminal terminal, Duration limit) {
         try {
-            return terminal.connect().apply(endpoints, limit);
+            return CredentialOptions.apply(credentials, terminal.connect().apply(endpoints, limit))
+                    .build();
         } catch (IllegalArgumentException e) {
             throw new ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
         }

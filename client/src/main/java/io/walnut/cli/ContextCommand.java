@@ -1,6 +1,7 @@
 package io.walnut.cli;
 
 import io.walnut.cli.context.Contexts;
+import io.walnut.cli.context.CredentialOptions;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -89,13 +90,19 @@ final class ContextCommand implements Runnable {
         }
     }
 
-    @Command(name = "set", mixinStandardHelpOptions = true, description = "Add a context, or change its endpoints.")
+    @Command(
+            name = "set",
+            mixinStandardHelpOptions = true,
+            description = "Add a context, or change its endpoints and credentials.")
     static final class Set extends Verb {
         @Parameters(index = "0", paramLabel = "NAME", description = "Name of the context.")
         String name;
 
         @Parameters(index = "1", paramLabel = "ENDPOINTS", description = "Nodes of the cluster, as HOST:PORT,...")
         String endpoints;
+
+        @Mixin
+        CredentialOptions credentials;
 
         Set(Terminal terminal) {
             super(terminal);
@@ -104,6 +111,9 @@ final class ContextCommand implements Runnable {
         @Override
         void change(Contexts contexts) throws IOException {
             contexts.set(name, endpoints);
+            if (!credentials.given().isEmpty()) {
+                contexts.setCredentials(name, credentials.given());
+            }
             contexts.save();
         }
     }

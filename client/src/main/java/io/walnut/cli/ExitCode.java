@@ -21,6 +21,8 @@ public final class ExitCode {
     public static final int DAMAGED = 7;
     /** {@code explain}: something is wrong, or the answer is no. */
     public static final int NOT_OK = 8;
+    /** The node or the client refused the credentials of the other, or a right is missing. Nothing was applied. */
+    public static final int REFUSED = 9;
     /** Ctrl-C. */
     public static final int INTERRUPTED = 130;
     /** The reader of the output has gone. */
@@ -49,7 +51,8 @@ public final class ExitCode {
                     ERROR_CODE_OFFSET_BEYOND_END,
                     ERROR_CODE_OFFSET_MISMATCH,
                     ERROR_CODE_CURSOR_MOVED,
-                    ERROR_CODE_CURSOR_LEASED, ERROR_CODE_UNAUTHENTICATED, ERROR_CODE_PERMISSION_DENIED -> CONFLICT;
+                    ERROR_CODE_CURSOR_LEASED -> CONFLICT;
+            case ERROR_CODE_UNAUTHENTICATED, ERROR_CODE_PERMISSION_DENIED -> REFUSED;
             case ERROR_CODE_INVALID_ARGUMENT, ERROR_CODE_RECORD_TOO_LARGE -> USAGE;
             case ERROR_CODE_NOT_LEADER,
                     ERROR_CODE_UNAVAILABLE,
@@ -60,6 +63,6 @@ public final class ExitCode {
             case ERROR_CODE_CHECKSUM_MISMATCH -> DAMAGED;
             case ERROR_CODE_INTERNAL, ERROR_CODE_UNSPECIFIED, UNRECOGNIZED -> FAILURE;
         };
-        return failure.mayHaveBeenApplied() && code == UNAVAILABLE ? OUTCOME_UNKNOWN : code;
+        return failure.mayHaveBeenApplied() && (code == UNAVAILABLE || code == REFUSED) ? OUTCOME_UNKNOWN : code;
     }
 }

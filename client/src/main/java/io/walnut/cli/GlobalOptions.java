@@ -1,12 +1,16 @@
 package io.walnut.cli;
 
 import io.walnut.cli.context.Contexts;
+import io.walnut.cli.context.CredentialOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -39,6 +43,9 @@ final class GlobalOptions {
             description = "Print the stack trace of a failure.")
     boolean debug;
 
+    @Mixin
+    CredentialOptions credentials;
+
     /** Copies the options in front of the command to the command. */
     static void inherit(ParseResult top, @Nullable Path contexts) {
         ParseResult verb = verb(top);
@@ -61,7 +68,14 @@ final class GlobalOptions {
         CommandLine command = verb.commandSpec().commandLine();
         try {
             boolean namesCluster = own.context != null || verb.hasMatchedOption("--endpoints");
-            applyContext(namesCluster ? verb : top, own, contexts);
+            ParseResult naming = namesCluster ? verb : top;
+            Map<String, String> context = applyContext(naming, own, contexts);
+            own.credentials = CredentialOptions.merge(List.of(
+                    own.credentialOptions.given(),
+                    global.credentials.given(),
+                    naming.hasMatchedOption("--context") ? context : Map.of(),
+                    CredentialOptions.fromVariables(System.getenv()),
+                    context));
         } catch (IllegalArgumentException e) {
             throw new ParameterException(command, String.valueOf(e.getMessage()), e);
         } catch (IOException e) {
@@ -69,8 +83,11 @@ final class GlobalOptions {
         }
     }
 
-    /** Reads the file only if it decides, so that a mistake in it does not stop commands that name their endpoints. */
-    private static void applyContext(ParseResult options, ClientOptions client, @Nullable Path file)
+    /**
+     * Sets the endpoints of the context, and returns its credentials. Reads the file only if it decides, so that a mistake in it
+     * does not stop commands that name their endpoints.
+     */
+    private static Map<String, String> applyContext(ParseResult options, ClientOptions client, @Nullable Path file)
             throws IOException {
         Optional<String> named =
                 Optional.ofNullable(options.matchedOption("--context")).map(option -> option.<String>getValue());
@@ -80,8 +97,13 @@ final class GlobalOptions {
         }
         if (file != null && (named.isPresent() || (!hasEndpoints && System.getenv("WALNUT_ENDPOINTS") == null))) {
             Contexts contexts = Contexts.read(file);
-            named.or(contexts::current).ifPresent(name -> client.endpoints = contexts.endpoints(name));
+            Optional<String> name = named.or(contexts::current);
+            if (name.isPresent()) {
+                client.endpoints = contexts.endpoints(name.get());
+                return contexts.credentials(name.get());
+            }
         }
+        return Map.of();
     }
 
     /** The options of the command that runs; null if it does not connect to a cluster. */

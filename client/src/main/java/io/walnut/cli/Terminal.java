@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param in null when the program was started with its standard input closed
  * @param out buffered; call {@code flush} to write through
  * @param interactive {@code err} is a terminal, so progress may be shown
- * @param connect creates a client for these endpoints with this deadline
+ * @param connect prepares a client for these endpoints with this deadline
  * @param contexts the file with the names of clusters; null for none
  */
 record Terminal(
@@ -31,7 +31,7 @@ record Terminal(
         OutputStream out,
         PrintStream err,
         boolean interactive,
-        BiFunction<String, Duration, Walnut> connect,
+        BiFunction<String, Duration, Walnut.Builder> connect,
         @Nullable Path contexts) {
     private static final int BUFFER_BYTES = 64 << 10;
 
@@ -43,7 +43,7 @@ record Terminal(
             OutputStream out,
             PrintStream err,
             boolean interactive,
-            BiFunction<String, Duration, Walnut> connect) {
+            BiFunction<String, Duration, Walnut.Builder> connect) {
         this(in, out, err, interactive, connect, null);
     }
 
@@ -53,8 +53,7 @@ record Terminal(
                 new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), BUFFER_BYTES),
                 System.err,
                 isTerminal(),
-                (endpoints, deadline) ->
-                        Walnut.builder().endpoints(endpoints).deadline(deadline).build(),
+                (endpoints, deadline) -> Walnut.builder().endpoints(endpoints).deadline(deadline),
                 Contexts.usualFile());
     }
 

@@ -5,6 +5,7 @@ import io.walnut.client.WalnutException;
 import java.io.IOException;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.logging.Level;
@@ -142,7 +143,9 @@ public final class WalnutCli {
         if (failure instanceof java.nio.file.AccessDeniedException) {
             return "permission denied: " + text;
         }
-        if (failure instanceof WalnutException || failure instanceof java.io.IOException) {
+        if (failure instanceof WalnutException
+                || failure instanceof IOException
+                || failure instanceof UncheckedIOException) {
             return text;
         }
         return failure.getMessage() == null ? text : failure.getClass().getSimpleName() + ": " + text;

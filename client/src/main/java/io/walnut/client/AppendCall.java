@@ -109,7 +109,8 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
                         tracer.sent(),
                         endpoint,
                         cluster.router().knowsNoneBut(endpoint));
-        refused = detail == null && !failure.mayHaveBeenApplied();
+        // A node that refuses the caller has answered every request that it applied.
+        refused = (detail == null || Errors.isRefusal(failure)) && !failure.mayHaveBeenApplied();
         listener.ended(this, failure, detail == null ? "" : detail.getLeaderAddress());
     }
 

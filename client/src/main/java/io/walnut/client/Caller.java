@@ -62,7 +62,7 @@ final class Caller {
             if (end.passed()) {
                 throw Errors.deadline(ambiguous, failures, cluster.deadline(), words(method));
             }
-            String endpoint = router.target();
+            String endpoint = retries.target();
             try {
                 long timeoutNanos =
                         Math.min(end.remainingNanos(), cluster.attemptTimeout().toNanos());
@@ -78,7 +78,7 @@ final class Caller {
                 if (Thread.currentThread().isInterrupted()) {
                     throw interrupted(words(method), last.mayHaveBeenApplied() || ambiguous, last);
                 }
-                if (!last.retryable()) {
+                if (!last.retryable() && !Errors.isRefusal(last)) {
                     R resolved = ambiguous ? resolve.apply(last) : null;
                     if (resolved != null) {
                         return resolved;
@@ -86,6 +86,10 @@ final class Caller {
                     throw ambiguous ? Errors.afterUnknown(last) : last;
                 }
                 ambiguous |= last.mayHaveBeenApplied();
+                WalnutException refusal = retries.finalRefusal(endpoint, last, e.leaderAddress);
+                if (refusal != null) {
+                    throw ambiguous ? Errors.afterUnknown(refusal) : refusal;
+                }
                 long pauseMillis = retries.pauseMillisAfter(endpoint, last, e.leaderAddress);
                 if (pauseMillis == 0) {
                     continue;

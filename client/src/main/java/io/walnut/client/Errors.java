@@ -249,6 +249,31 @@ final class Errors {
         return build(ErrorCode.ERROR_CODE_INVALID_ARGUMENT, message, false, false, null, null);
     }
 
+    static WalnutException unauthenticated(String message, @Nullable Throwable cause) {
+        return build(ErrorCode.ERROR_CODE_UNAUTHENTICATED, message, false, false, null, cause);
+    }
+
+    /** Returns whether a failure is about credentials or rights, on which nodes can differ. */
+    static boolean isRefusal(WalnutException failure) {
+        return failure instanceof WalnutException.Unauthenticated
+                || failure instanceof WalnutException.PermissionDenied;
+    }
+
+    /** Returns the failure of a batch behind one that has failed. A refusal applies to it as well. */
+    static WalnutException behind(String log, WalnutException cause, boolean ambiguous) {
+        if (isRefusal(cause)) {
+            return build(
+                    cause.code(),
+                    cause.getMessage(),
+                    false,
+                    ambiguous && cause.mayHaveBeenApplied(),
+                    cause.detail,
+                    cause);
+        }
+        String message = "append to log '" + log + "': an earlier batch failed: " + cause.getMessage();
+        return ambiguous ? unknown(message, cause) : unavailable(message, cause);
+    }
+
     static WalnutException notFound(String message) {
         return build(ErrorCode.ERROR_CODE_LOG_NOT_FOUND, message, false, false, null, null);
     }

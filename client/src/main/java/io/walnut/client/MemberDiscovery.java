@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Asks a node once for the members of the cluster, so that the client survives the loss of the nodes it was given. If a given
+ * Asks the given nodes in turn until one lists the members of the cluster, so that the client survives their loss. If a given
  * endpoint is not the address of a member, it is asked which node it reaches ({@link AdvertisedAddresses}).
  */
 final class MemberDiscovery {
@@ -25,22 +25,37 @@ final class MemberDiscovery {
     MemberDiscovery(Transport transport, Router router) {
         this.transport = transport;
         this.router = router;
+        router.discovering = true;
     }
 
     /** Sends the first request and returns. Failures are not reported, because calls of the client run into them too. */
     void start() {
-        String first = router.target();
-        ask(first, status -> {
-            accept(first, status);
-            List<String> addresses = status.getMembersList().stream()
-                    .map(member -> Endpoints.normalOrEmpty(member.getClientAddress()))
-                    .toList();
-            for (String endpoint : router.given()) {
-                if (!endpoint.equals(first) && !addresses.contains(endpoint)) {
-                    ask(endpoint, answer -> accept(endpoint, answer));
-                }
+        startAt(router.target(), router.given().size() - 1);
+    }
+
+    private void startAt(String first, int othersLeft) {
+        CompletableFuture<?> unused = status(transport, first).whenComplete((status, failure) -> {
+            if (status == null && othersLeft > 0) {
+                startAt(router.after(first), othersLeft - 1);
+                return;
             }
+            if (status != null) {
+                accept(first, status);
+                identifyOthers(first, status);
+            }
+            router.discovering = false;
         });
+    }
+
+    private void identifyOthers(String first, StatusResponse status) {
+        List<String> addresses = status.getMembersList().stream()
+                .map(member -> Endpoints.normalOrEmpty(member.getClientAddress()))
+                .toList();
+        for (String endpoint : router.given()) {
+            if (!endpoint.equals(first) && !addresses.contains(endpoint)) {
+                ask(endpoint, answer -> accept(endpoint, answer));
+            }
+        }
     }
 
     private void accept(String endpoint, StatusResponse status) {

@@ -142,6 +142,11 @@ final class PendingBatches {
         nextSequence += batch.batch.getCount();
     }
 
+    /** If this is false, no batch was applied, because a log accepts them only in order. No batch may be in flight. */
+    boolean isFirstAmbiguous() {
+        return !unsent.isEmpty() && unsent.element().ambiguous;
+    }
+
     boolean hasUnsent() {
         return !unsent.isEmpty();
     }

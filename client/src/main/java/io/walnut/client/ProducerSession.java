@@ -89,6 +89,9 @@ final class ProducerSession {
 
     /** Takes a batch and sends it, or keeps it for the next stream if this one has just broken. */
     void add(PendingBatch batch) {
+        if (pending.isEmpty()) {
+            retries.forgetRefusals();
+        }
         pending.add(batch);
         sendUnsent();
     }
@@ -97,7 +100,7 @@ final class ProducerSession {
         if (pausing || !pending.hasUnsent()) {
             return;
         }
-        String target = stream == null ? cluster.router().target() : stream.endpoint();
+        String target = stream == null ? retries.target() : stream.endpoint();
         try {
             sendUnsentTo(target);
         } catch (RuntimeException e) {
@@ -178,9 +181,10 @@ final class ProducerSession {
         WalnutException refusal = Errors.of(detail);
         boolean mayBeApplied = head.ambiguous || refusal.mayHaveBeenApplied();
         if (refusal.retryable()) {
-            sendAgain(from.endpoint(), refusal, detail.getLeaderAddress());
+            hangUp();
             // Breaking the stream made all batches in flight ambiguous, but this one has been answered.
             head.ambiguous = mayBeApplied;
+            sendAgain(from.endpoint(), refusal, detail.getLeaderAddress());
             return;
         }
         if (refusal instanceof WalnutException.OutOfSequence
@@ -217,7 +221,7 @@ final class ProducerSession {
         hangUp();
         for (PendingBatch batch : pending.startAnewWithoutAmbiguous()) {
             if (!batch.givenUp) {
-                WalnutException own = afterFailureOfEarlierBatch(cause, true);
+                WalnutException own = Errors.behind(log, cause, true);
                 completions.add(() -> batch.fail(own));
             }
         }
@@ -237,7 +241,7 @@ final class ProducerSession {
             stream = null;
             cluster.transport().failed(from.endpoint());
             cluster.router().failed(from.endpoint(), leaderAddress, failed);
-        } else if (failed.retryable()) {
+        } else if (failed.retryable() || Errors.isRefusal(failed)) {
             sendAgain(from.endpoint(), failed, leaderAddress);
         } else {
             stream = null;
@@ -251,6 +255,11 @@ final class ProducerSession {
     private void sendAgain(String endpoint, WalnutException cause, String leaderAddress) {
         hangUp();
         failures.add(endpoint, cause, leaderAddress);
+        WalnutException refusal = retries.finalRefusal(endpoint, cause, leaderAddress);
+        if (refusal != null) {
+            failAll(pending.isFirstAmbiguous() ? Errors.afterUnknown(refusal) : refusal);
+            return;
+        }
         long pauseMillis = retries.pauseMillisAfter(endpoint, cause, leaderAddress);
         if (pauseMillis == 0) {
             return;
@@ -357,7 +366,7 @@ final class ProducerSession {
         for (PendingBatch batch : pending.all()) {
             WalnutException own = first && (cause.mayHaveBeenApplied() || !batch.ambiguous)
                     ? cause
-                    : afterFailureOfEarlierBatch(cause, batch.ambiguous);
+                    : Errors.behind(log, cause, batch.ambiguous);
             first = false;
             if (!batch.givenUp) {
                 completions.add(() -> batch.fail(own));
@@ -366,11 +375,6 @@ final class ProducerSession {
         pending.startAnew();
         abandonProducer();
         waitingForRoom.changed();
-    }
-
-    private WalnutException afterFailureOfEarlierBatch(WalnutException cause, boolean ambiguous) {
-        String message = "append to log '" + log + "': an earlier batch failed: " + cause.getMessage();
-        return ambiguous ? Errors.unknown(message, cause) : Errors.unavailable(message, cause);
     }
 
     /** Ends the session. Batches that were sent have an unknown outcome. */

@@ -195,7 +195,7 @@ final class RecordFetcher {
         } else if (retryUntil != null && damage.isAt(received.next())) {
             endpoint = cluster.router().after(endpoint); // appends keep leading the router back to the leader
         } else if (endpoint.isEmpty() || retryUntil != null) {
-            endpoint = cluster.router().target();
+            endpoint = retries.target();
         }
         heard = false;
         beats = false;
@@ -348,8 +348,13 @@ final class RecordFetcher {
             cluster.transport().failed(endpoint);
             throw failure;
         }
-        if (!failure.retryable() && !behind) {
+        if (!failure.retryable() && !behind && (pinned != null || !Errors.isRefusal(failure))) {
             throw failure;
+        }
+        WalnutException refusal = retries.finalRefusal(endpoint, failure, leaderAddress);
+        if (refusal != null) {
+            retryUntil = null;
+            throw refusal;
         }
         Deadline until = retryUntil;
         if (until == null) {
@@ -365,6 +370,7 @@ final class RecordFetcher {
             // A later call begins at the next node, with a deadline of its own.
             endpoint = "";
             retryUntil = null;
+            retries.forgetRefusals();
             throw Errors.deadline(false, failures, cluster.deadline(), "reading log '" + log + "'");
         }
         if (pauseMillis > 0 && !until.sleep(pauseMillis)) {

@@ -18,6 +18,7 @@ final class RetrySchedule {
     private int pauses;
     private int hops;
     private boolean searched;
+    private @Nullable RefusalRound round;
 
     RetrySchedule(ClusterAccess cluster) {
         this(cluster, null);
@@ -31,12 +32,48 @@ final class RetrySchedule {
         this.router = cluster.router();
     }
 
+    /** Returns the node for the next attempt. */
+    String target() {
+        if (round == null) {
+            return router.target();
+        }
+        String next = round.next().orElseGet(router::target);
+        transport.forgetFailure(next); // each node gets one attempt, which must be a real one
+        return next;
+    }
+
+    /** To be called before {@link #pauseMillisAfter}. Returns a refusal that no other node will overrule, or null to go on. */
+    @Nullable
+    WalnutException finalRefusal(String endpoint, WalnutException failure, String leaderAddress) {
+        RefusalRound current = round == null && Errors.isRefusal(failure) ? new RefusalRound(router) : round;
+        if (current == null) {
+            return null;
+        }
+        boolean knowsAll = !router.discovering;
+        current.add(endpoint, failure, leaderAddress);
+        round = current.next().isPresent() ? current : null;
+        return round == null && knowsAll ? current.verdict() : null;
+    }
+
+    /** Drops what an earlier call has learnt about refusals. */
+    void forgetRefusals() {
+        round = null;
+    }
+
     /**
      * Returns the pause before the next attempt in milliseconds, or 0 if the next node is to be asked at once.
      *
      * @param leaderAddress the leader according to the failed node; empty if it named none
      */
     long pauseMillisAfter(String endpoint, WalnutException failure, String leaderAddress) {
+        if (Errors.isRefusal(failure)) {
+            transport.failed(endpoint);
+            if (failure
+                    instanceof WalnutException.Unauthenticated) { // a missing right is no reason to divert other calls
+                router.failed(endpoint, "", failure);
+            }
+            return round == null ? Backoff.millis(pauses++) : 0;
+        }
         if (isRedirected(endpoint, failure, leaderAddress) && hops++ < MAX_HOPS) {
             return 0;
         }
@@ -74,6 +111,7 @@ final class RetrySchedule {
 
     /** Starts again with the shortest pause, after a success. */
     void reset() {
+        forgetRefusals();
         searched = false;
         pauses = 0;
         hops = 0;

@@ -21,6 +21,9 @@ final class Router {
     /** The node that served the last call, or that another node named as the leader; null if neither is known. */
     private @Nullable String leader;
 
+    /** True while {@link MemberDiscovery} may be about to add nodes. */
+    volatile boolean discovering;
+
     Router(List<String> endpoints) {
         this.given = List.copyOf(endpoints);
         this.endpoints = new ArrayList<>(endpoints);
@@ -82,10 +85,7 @@ final class Router {
      * @return whether the node named a leader that this client did not know of, so that the next attempt can follow at once
      */
     boolean failed(String endpoint, String advertisedLeader, WalnutException why) {
-        String named;
-        synchronized (this) {
-            named = advertised.endpointOf(Endpoints.normalOrEmpty(advertisedLeader), endpoint);
-        }
+        String named = endpointOf(advertisedLeader, endpoint);
         if (!named.isEmpty() && !named.equals(endpoint)) {
             learn(named);
             boolean isNew = setLeader(named);
@@ -99,6 +99,11 @@ final class Router {
             LOG.info("endpoint={}: calls no longer go to this node: {}", endpoint, why.getMessage());
         }
         return false;
+    }
+
+    /** Returns the endpoint of the leader that the node at {@code from} has named. */
+    synchronized String endpointOf(String advertisedLeader, String from) {
+        return advertised.endpointOf(Endpoints.normalOrEmpty(advertisedLeader), from);
     }
 
     /** Turns away from a node, and returns whether it was believed to lead. */

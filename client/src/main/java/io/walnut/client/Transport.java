@@ -7,14 +7,7 @@ import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioChannelOption;
 import io.grpc.stub.MetadataUtils;
-import java.net.URI;
-import java.net.URISyntaxException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,22 +17,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import jdk.net.ExtendedSocketOptions;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The connections of a client: one for each node, opened when it is first used. Thread-safe. */
 final class Transport implements AutoCloseable {
-    private static final int CONNECT_TIMEOUT_MS = 3_000;
-    private static final int KEEP_ALIVE_SECONDS = 10;
-    private static final int KEEP_ALIVE_TIMEOUT_SECONDS = 4;
-    private static final int TCP_IDLE_SECONDS = 5;
-    private static final int TCP_PROBE_INTERVAL_SECONDS = 1;
-    private static final int TCP_PROBES = 3;
-    private static final int MAX_MESSAGE_BYTES = 128 << 20;
-    private static final int WINDOW_BYTES = 4 << 20;
-
     private static final int SILENCE_CHECK_SECONDS = 1;
 
     /** For how long a call that comes after the check is told its result, instead of waiting for another check. */
@@ -49,6 +32,7 @@ final class Transport implements AutoCloseable {
 
     private final Function<String, ManagedChannel> open;
     private final Predicate<HostPort> isSilent;
+    private final Dialer dialer;
     private final List<ClientInterceptor> interceptors;
     private final ConcurrentMap<String, ManagedChannel> channels = new ConcurrentHashMap<>();
     private final ReentrantLock opening = new ReentrantLock();
@@ -63,23 +47,27 @@ final class Transport implements AutoCloseable {
 
     /** Creates a transport for channels that are not TCP connections, or that need no check for silent ports. */
     Transport(Function<String, ManagedChannel> open) {
-        this(open, address -> false, List.of());
+        this(open, address -> false, Dialer.PLAINTEXT, List.of());
     }
 
     private Transport(
-            Function<String, ManagedChannel> open, Predicate<HostPort> isSilent, List<ClientInterceptor> interceptors) {
+            Function<String, ManagedChannel> open,
+            Predicate<HostPort> isSilent,
+            Dialer dialer,
+            List<ClientInterceptor> interceptors) {
         this.interceptors = interceptors;
         this.open = open;
         this.isSilent = isSilent;
+        this.dialer = dialer;
     }
 
-    static Transport overTcp() {
-        return new Transport(Transport::tcp, SilentPort::isAt, List.of());
+    static Transport overTcp(Dialer dialer) {
+        return new Transport(dialer::open, dialer::isSilent, dialer, List.of());
     }
 
     /** Returns a new transport whose calls pass through these interceptors, in their order. */
     Transport through(List<ClientInterceptor> chain) {
-        return new Transport(open, isSilent, List.copyOf(chain));
+        return new Transport(open, isSilent, dialer, List.copyOf(chain));
     }
 
     /** Returns an interceptor that names the client in each call. If there are several, the last one counts. */
@@ -93,44 +81,6 @@ final class Transport implements AutoCloseable {
         return MetadataUtils.newAttachHeadersInterceptor(header);
     }
 
-    /** Opens a plaintext connection. Retries by gRPC are disabled, because only the client knows what is safe to retry. */
-    static ManagedChannel tcp(String endpoint) {
-        return tcpKeepAlive(NettyChannelBuilder.forTarget(target(endpoint)))
-                .usePlaintext()
-                .disableRetry()
-                .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
-                .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)
-                .keepAliveTimeout(KEEP_ALIVE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
-                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
-                .flowControlWindow(WINDOW_BYTES)
-                .build();
-    }
-
-    /** Returns the endpoint as a URI, in which the brackets and the zone of an IPv6 address are escaped. */
-    private static String target(String endpoint) {
-        try {
-            return new URI("dns", "", "/" + endpoint, null).toString();
-        } catch (URISyntaxException e) {
-            throw new IllegalArgumentException(e.getMessage(), e);
-        }
-    }
-
-    /**
-     * Enables the keep-alive of TCP. That of gRPC starts only after the other side has sent its first bytes, for which gRPC waits
-     * without a limit. If a machine lost power in between, its node would never be connected to again.
-     */
-    private static NettyChannelBuilder tcpKeepAlive(NettyChannelBuilder builder) {
-        builder.withOption(ChannelOption.SO_KEEPALIVE, true);
-        return Epoll.isAvailable() // which gRPC then uses instead of NIO
-                ? builder.withOption(EpollChannelOption.TCP_KEEPIDLE, TCP_IDLE_SECONDS)
-                        .withOption(EpollChannelOption.TCP_KEEPINTVL, TCP_PROBE_INTERVAL_SECONDS)
-                        .withOption(EpollChannelOption.TCP_KEEPCNT, TCP_PROBES)
-                : builder.withOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE), TCP_IDLE_SECONDS)
-                        .withOption(
-                                NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), TCP_PROBE_INTERVAL_SECONDS)
-                        .withOption(NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT), TCP_PROBES);
-    }
-
     /**
      * Returns the connection to a node.
      *
@@ -140,6 +90,8 @@ final class Transport implements AutoCloseable {
      */
     Channel channel(String endpoint) {
         checkOpen();
+        // Calls in progress keep their connections. New calls get new ones, with the new certificates.
+        dialer.refresh(() -> channels.values().forEach(ManagedChannel::enterIdle));
         ManagedChannel channel;
         try {
             if (!wasJustSilent(endpoint)) {
@@ -249,6 +201,13 @@ final class Transport implements AutoCloseable {
      */
     WalnutException failure(Status status, @Nullable Metadata trailers, boolean sent, String endpoint, boolean alone) {
         if (trailers == null || !trailers.containsKey(Errors.TRAILER)) {
+            if (status.getCause() instanceof WalnutException noToken) {
+                return noToken;
+            }
+            String refusal = sent ? null : TlsContext.refusal(status, endpoint);
+            if (refusal != null) {
+                return Errors.unauthenticated(refusal, status.getCause());
+            }
             if (silent.containsKey(endpoint) && !closed && Errors.isShutdown(status)) {
                 forgetShutDown(endpoint);
                 if (!sent) {
@@ -294,9 +253,10 @@ final class Transport implements AutoCloseable {
         }
     }
 
-    /** Notes that the last call did not reach the node, so that the next one connects at once. */
+    /** Notes that the last call did not reach the node, so that the next one connects at once, with the current files. */
     void failed(String endpoint) {
         failed.add(endpoint);
+        dialer.recheck();
     }
 
     @Override

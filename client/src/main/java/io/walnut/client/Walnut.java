@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.grpc.ClientInterceptor;
 import io.grpc.ManagedChannel;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -11,6 +12,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client of one Walnut cluster.
@@ -56,7 +58,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         this.onClose = onClose;
         ScheduledFuture<?> unused =
                 timer.scheduleWithFixedDelay(pipelines::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
-        timer.execute(() -> new MemberDiscovery(cluster.transport(), cluster.router()).start());
+        timer.execute(new MemberDiscovery(cluster.transport(), cluster.router())::start);
     }
 
     /**
@@ -78,7 +80,10 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     public static final class Builder {
         private List<String> endpoints = List.of("127.0.0.1:" + Endpoints.DEFAULT_PORT);
         private Duration deadline = DEFAULT_DEADLINE;
-        private Supplier<Transport> transport = Transport::overTcp;
+        private @Nullable Tls tls;
+        private @Nullable Supplier<AccessToken> token;
+        private Supplier<Transport> transport =
+                () -> Transport.overTcp(new Dialer(tls, token == null ? null : token.get()));
         private final List<ClientInterceptor> interceptors = new ArrayList<>();
 
         private Builder() {}
@@ -110,7 +115,32 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return this;
         }
 
-        /** Adds a gRPC interceptor, as for tracing or credentials. It sees every attempt, after those added before it. */
+        /** Turns on TLS. Without it, connections are plaintext. A node in this process needs and uses no credentials. */
+        public Builder tls(Tls settings) {
+            tls = Objects.requireNonNull(settings, "settings");
+            return this;
+        }
+
+        /**
+         * Sends an access token with each call, which then counts instead of a certificate. Needs {@link #tls}.
+         *
+         * @param source called for every attempt, from several threads of the client, so it should cache the token. If it throws, the
+         *     call is retried until its deadline
+         */
+        public Builder accessToken(Supplier<String> source) {
+            Objects.requireNonNull(source, "source");
+            token = () -> new AccessToken(source, () -> {});
+            return this;
+        }
+
+        /** Like {@link #accessToken}, with the token in a file. A changed file is used within a second. */
+        public Builder accessTokenFile(Path file) {
+            Objects.requireNonNull(file, "file");
+            token = () -> AccessToken.in(file);
+            return this;
+        }
+
+        /** Adds a gRPC interceptor, as for tracing. It sees every attempt, after those added before it. */
         public Builder interceptor(ClientInterceptor interceptor) {
             interceptors.add(Objects.requireNonNull(interceptor, "interceptor"));
             return this;
@@ -130,7 +160,12 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return this;
         }
 
-        /** Creates the client. Returns at once; the client connects in the background. */
+        /**
+         * Creates the client. Returns at once; the client connects in the background.
+         *
+         * @throws java.io.UncheckedIOException if a file with a certificate, key or token cannot be used
+         * @throws IllegalStateException if there is an access token but no TLS
+         */
         public Walnut build() {
             return build(transport.get(), () -> {});
         }

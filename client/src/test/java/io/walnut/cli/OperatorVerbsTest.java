@@ -49,7 +49,7 @@ class OperatorVerbsTest {
                 (endpoints, deadline) -> {
                     Walnut.Builder unused = Walnut.builder().endpoints(endpoints);
                     asked = endpoints;
-                    return cluster.client().deadline(deadline).build();
+                    return cluster.client().deadline(deadline);
                 },
                 file());
         int code = WalnutCli.commandLine(terminal)

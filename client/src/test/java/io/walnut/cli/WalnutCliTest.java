@@ -65,7 +65,7 @@ class WalnutCliTest {
                     // Checked as they are, and then those of the cluster instead.
                     Walnut.Builder unused = Walnut.builder().endpoints(endpoints);
                     asked = endpoints;
-                    return cluster.client().deadline(deadline).build();
+                    return cluster.client().deadline(deadline);
                 });
         CommandLine command = WalnutCli.commandLine(terminal);
         command.setErr(new PrintWriter(errors, true, UTF_8));
@@ -471,7 +471,7 @@ class WalnutCliTest {
                 broken,
                 errors,
                 false,
-                (endpoints, deadline) -> cluster.client().build());
+                (endpoints, deadline) -> cluster.client());
         CommandLine command = WalnutCli.commandLine(terminal, new PrintingVerb());
         command.setErr(new PrintWriter(errors, true, UTF_8));
 

@@ -88,7 +88,7 @@ class HostPortTest {
     @ParameterizedTest
     @ValueSource(strings = {"localhost:1", "[fe80::1%eth0]:1", "[::1%lo]:1", "xn--mnchen-3ya.example.:1", "4bf1:1"})
     void theTransportTakesWhatIsRead(String endpoint) {
-        Transport.tcp(endpoint).shutdownNow();
+        Dialer.PLAINTEXT.open(endpoint).shutdownNow();
     }
 
     @Test

@@ -151,7 +151,7 @@ class PortOfAnotherKindTest {
                 Walnut walnut = Walnut.builder()
                         .endpoints("127.0.0.1:" + port.getLocalPort() + ",n1:7420")
                         .channels(endpoint ->
-                                endpoint.startsWith("n") ? cluster.channel(endpoint) : Transport.tcp(endpoint))
+                                endpoint.startsWith("n") ? cluster.channel(endpoint) : Dialer.PLAINTEXT.open(endpoint))
                         .build()) {
             walnut.createLog("log");
             assertThat(walnut.append("log", Record.of(new byte[1])).firstOffset())

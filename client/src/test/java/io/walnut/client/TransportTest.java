@@ -23,7 +23,7 @@ class TransportTest {
     @EnabledOnOs(OS.LINUX)
     void aConnectionToANodeThatNeverSpeaksIsAskedForWithinSeconds() throws Exception {
         try (ServerSocket mute = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            ManagedChannel channel = Transport.tcp("127.0.0.1:" + mute.getLocalPort());
+            ManagedChannel channel = Dialer.PLAINTEXT.open("127.0.0.1:" + mute.getLocalPort());
             try {
                 channel.getState(true);
                 try (Socket taken = mute.accept()) {
@@ -41,7 +41,7 @@ class TransportTest {
     /** As when a node sends its first bytes just when it has been found to be silent. */
     @Test
     void aChannelThatWasShutDownIsReplaced() {
-        Transport transport = new Transport(Transport::tcp);
+        Transport transport = new Transport(Dialer.PLAINTEXT::open);
         try {
             ((ManagedChannel) transport.channel("127.0.0.1:1")).shutdownNow();
             assertThat(((ManagedChannel) transport.channel("127.0.0.1:1")).isShutdown())

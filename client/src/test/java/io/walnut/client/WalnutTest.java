@@ -201,7 +201,8 @@ class WalnutTest {
         try (Walnut hasty = Walnut.builder()
                 .endpoints(cluster.endpoints())
                 .deadline(Duration.ofSeconds(1))
-                .channels(endpoint -> endpoint.startsWith("n") ? cluster.channel(endpoint) : Transport.tcp(endpoint))
+                .channels(endpoint ->
+                        endpoint.startsWith("n") ? cluster.channel(endpoint) : Dialer.PLAINTEXT.open(endpoint))
                 .build()) {
             for (int i = 0; i < 2; i++) {
                 CompletableFuture<Appended> future = hasty.appendAsync("log", Record.of(new byte[1]));

@@ -25,13 +25,15 @@ import java.util.regex.Pattern;
  *
  * <pre>
  * staging = host1:7420,host2:7420   # a comment
+ * staging:tls-dir = /etc/walnut/alice
  * current = staging
  * </pre>
  */
 public final class Contexts {
     private static final String CURRENT = "current";
     private static final Pattern NAME = Pattern.compile("[\\p{L}\\p{N}][\\p{L}\\p{N}._-]{0,63}");
-    private static final Pattern ENTRY = Pattern.compile("(" + NAME + ")\\s*=\\s*([\"']?)(.*)\\2");
+    private static final Pattern ENTRY = Pattern.compile(
+            "(" + NAME + "(?::(?:" + String.join("|", CredentialOptions.PATHS) + "))?)\\s*=\\s*([\"']?)(.*)\\2");
     private static final int MAX_BYTES = 1 << 20;
 
     private final Path file;
@@ -81,6 +83,10 @@ public final class Contexts {
         }
         try {
             Matcher entry = ENTRY.matcher(content);
+            if (!entry.matches() && content.matches(NAME + ":.*=.*")) { // not quoted, because it may be a token
+                throw new IllegalArgumentException(
+                        "unknown setting of a context; expected one of " + String.join(", ", CredentialOptions.PATHS));
+            }
             if (!entry.matches()) {
                 throw new IllegalArgumentException("found '" + content.replaceAll("\\p{Cntrl}", "?")
                         + "', expected NAME = HOST:PORT,... or current = NAME");
@@ -89,7 +95,8 @@ public final class Contexts {
             if (find(name).isPresent()) {
                 throw new IllegalArgumentException("'" + name + "' is set twice; remove one of the lines");
             }
-            lines.add(new Line(name, name.equals(CURRENT) ? entry.group(3) : checked(entry.group(3)), text));
+            lines.add(new Line(
+                    name, name.equals(CURRENT) || name.contains(":") ? entry.group(3) : checked(entry.group(3)), text));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(file + ", line " + (lines.size() + 1) + ": " + e.getMessage(), e);
         }
@@ -110,6 +117,7 @@ public final class Contexts {
         lines.forEach(line -> all.put(line.name, line.value));
         all.remove("");
         all.remove(CURRENT);
+        all.keySet().removeIf(name -> name.contains(":"));
         return all;
     }
 
@@ -137,6 +145,35 @@ public final class Contexts {
         put(name, checked(endpoints));
     }
 
+    /** Returns the paths of a context's credentials. Relative ones begin at the directory of the file. */
+    public Map<String, String> credentials(String name) {
+        Map<String, String> paths = new LinkedHashMap<>();
+        for (String setting : CredentialOptions.PATHS) {
+            find(name + ":" + setting)
+                    .ifPresent(line -> paths.put(setting, absolute(file.resolveSibling(""), setting, line.value)));
+        }
+        return paths;
+    }
+
+    /** Replaces all credentials of a context. */
+    public void setCredentials(String name, Map<String, String> paths) {
+        lines.removeIf(line -> line.name.startsWith(name + ":"));
+        paths.forEach((setting, given) -> {
+            String path = absolute(Path.of(""), setting, given);
+            if (path.matches("(?s).*([#\\v\\h&&[^ ]].*| )")) {
+                throw new IllegalArgumentException("a context cannot hold the path '" + path
+                        + "'; expected no '#', and no white space but spaces inside it");
+            }
+            put(name + ":" + setting, path);
+        });
+    }
+
+    private static String absolute(Path base, String setting, String path) {
+        return setting.equals("tls-ca") && path.equals("system")
+                ? path
+                : base.resolve(path).toAbsolutePath().toString();
+    }
+
     public void use(String name) {
         String unused = endpoints(name);
         put(CURRENT, name);
@@ -148,7 +185,7 @@ public final class Contexts {
 
     public void remove(String name) {
         String unused = endpoints(name);
-        find(name).ifPresent(lines::remove);
+        lines.removeIf(line -> line.name.equals(name) || line.name.startsWith(name + ":"));
         if (current().equals(Optional.of(name))) {
             useNone();
         }
@@ -164,7 +201,7 @@ public final class Contexts {
         old.ifPresentOrElse(found -> lines.set(lines.indexOf(found), line), () -> lines.add(line));
     }
 
-    /** Replaces the file atomically, or the file that it links to. */
+    /** Replaces the file atomically, or the file that it links to. Like every temporary file, it gets mode 0600. */
     public void save() throws IOException {
         Path target = Files.exists(file) ? file.toRealPath() : file.toAbsolutePath();
         Path fresh = Files.createTempFile(

@@ -1,0 +1,92 @@
+package io.walnut.client;
+
+import io.grpc.CallCredentials;
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.walnut.pem.Pem;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+
+/** Adds the current access token to every call. No message quotes a token, not even a malformed one. */
+final class AccessToken extends CallCredentials implements ClientInterceptor {
+    private static final Metadata.Key<String> HEADER =
+            Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
+    /** gRPC allows 8 KiB for all headers together. */
+    private static final Pattern FORM = Pattern.compile("[!-~]{1,7000}");
+
+    private static final String EXPECTED = "expected one line of 1 to 7000 ASCII characters without spaces";
+
+    private final Supplier<String> source;
+    private final Runnable onRecheck;
+
+    AccessToken(Supplier<String> source, Runnable onRecheck) {
+        this.source = source;
+        this.onRecheck = onRecheck;
+    }
+
+    static AccessToken in(Path file) {
+        Reloading<String> token = new Reloading<>(List.of(file), () -> read(file));
+        return new AccessToken(
+                () -> {
+                    token.refresh(() -> {});
+                    return token.value();
+                },
+                token::expire);
+    }
+
+    static String read(Path file) throws IOException {
+        String token = Pem.text(file).strip();
+        if (!FORM.matcher(token).matches()) {
+            throw new IOException(
+                    file + (token.isEmpty() ? " is empty; " : " does not hold just an access token; ") + EXPECTED);
+        }
+        return token;
+    }
+
+    /** Makes the next call check the file, if there is one. */
+    void recheck() {
+        onRecheck.run();
+    }
+
+    @Override
+    public <Q, R> ClientCall<Q, R> interceptCall(MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+        return next.newCall(method, options.withCallCredentials(this));
+    }
+
+    @Override
+    public void applyRequestMetadata(RequestInfo request, Executor executor, MetadataApplier call) {
+        executor.execute(() -> addTo(call)); // the source may block
+    }
+
+    private void addTo(MetadataApplier call) {
+        String token;
+        try {
+            token = Objects.requireNonNullElse(source.get(), "").strip();
+        } catch (RuntimeException e) {
+            // Worth a retry: the service that issues tokens may be back in a moment.
+            call.fail(Status.UNAVAILABLE.withCause(Errors.unavailable(
+                    "the supplier of this client's access token threw "
+                            + e.getClass().getName(),
+                    e)));
+            return;
+        }
+        if (FORM.matcher(token).matches()) {
+            Metadata headers = new Metadata();
+            headers.put(HEADER, "Bearer " + token);
+            call.apply(headers);
+        } else {
+            call.fail(Status.UNAUTHENTICATED.withCause(Errors.unauthenticated(
+                    "this client did not send its access token, which is malformed; " + EXPECTED, null)));
+        }
+    }
+}
