@@ -97,7 +97,8 @@ class NamedLogsTest {
 
         await("old records go", () -> walnut.describe("by-age").startOffset() == 25);
         await("only ten records stay", () -> walnut.describe("by-count").startOffset() == 15);
-        await("only what fits stays", () -> walnut.describe("by-size").startOffset() > 15);
+        await("only what fits stays", () -> walnut.details("by-size").bytes() <= 50);
+        assertThat(walnut.describe("by-size").startOffset()).isGreaterThan(15);
         assertThat(walnut.details("by-size").bytes()).isBetween(1L, 50L);
         await("an idle log is sealed", () -> walnut.describe("idle").sealed());
         assertThat(walnut.describe("idle").startOffset()).isZero();
@@ -220,7 +221,7 @@ class NamedLogsTest {
     void aWorkerThatLostItsLeaseCannotMoveTheCursor() throws Exception {
         walnut.createLog("jobs");
         append("jobs", 3);
-        CursorLease first = walnut.leaseCursor("jobs", "work", "worker-1", Duration.ofMillis(300));
+        CursorLease first = walnut.leaseCursor("jobs", "work", "worker-1", Duration.ofHours(1));
         assertThat(first.offset()).isZero();
         assertThatThrownBy(() -> walnut.leaseCursor("jobs", "work", "worker-2", Duration.ofSeconds(10)))
                 .isInstanceOf(WalnutException.CursorLeased.class)
@@ -231,7 +232,8 @@ class NamedLogsTest {
                         List.of(), CursorMove.of("jobs", "work", 0, 1).under(first)))
                 .isEmpty();
 
-        TimeUnit.MILLISECONDS.sleep(400);
+        Instant end = walnut.extend(first, Duration.ofMillis(300)).expires();
+        await("the end of the lease", () -> Instant.now().isAfter(end.plusMillis(1)));
         CursorLease second = walnut.leaseCursor("jobs", "work", "worker-2", Duration.ofSeconds(10));
         assertThat(second.offset()).isOne();
         assertThatThrownBy(() -> walnut.appendAll(

@@ -86,6 +86,8 @@ class NodeTest {
                             ports.get(2 * i + 1).toString(),
                             "http.port",
                             ports.get(6 + i).toString(),
+                            "raft.election-timeout",
+                            "1500ms", // these tests do not follow a change of leader
                             "wal.segment-size",
                             "16MiB"));
             configs.put(id, config);
@@ -248,8 +250,7 @@ class NodeTest {
             }
         }
 
-        assertThatThrownBy(() ->
-                        logs(leader).withDeadlineAfter(2, TimeUnit.SECONDS).append(append("v")))
+        assertThatThrownBy(() -> logs(leader).append(append("v")))
                 .isInstanceOfSatisfying(
                         StatusRuntimeException.class,
                         e -> assertThat(e.getStatus().getCode()).isIn(Status.Code.UNKNOWN, Status.Code.UNAVAILABLE));

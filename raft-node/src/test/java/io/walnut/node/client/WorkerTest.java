@@ -110,7 +110,7 @@ class WorkerTest extends WithNode {
         Set<Class<?>> failures = ConcurrentHashMap.newKeySet();
         List<Integer> sizes = new CopyOnWriteArrayList<>();
         try (Worker _ = walnut.worker("rough", List.of("rough", "missing"))
-                .lease(LEASE)
+                .lease(Duration.ofSeconds(3)) // a lease that ran out would repeat a delivery
                 .maxRecords(2)
                 .onFailure((log, e) -> failures.add(e.getClass()))
                 .start((log, records) -> {

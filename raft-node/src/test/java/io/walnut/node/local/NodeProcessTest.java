@@ -79,9 +79,11 @@ class NodeProcessTest {
 
         NodeProcess found = new NodeProcess(layout, http);
 
-        assertThat(found.running()).map(ProcessHandle::pid).hasValue(pid);
+        awaitTrue(
+                "it is found",
+                () -> found.running().filter(process -> process.pid() == pid).isPresent());
         found.kill();
-        assertThat(found.running()).isEmpty();
+        awaitTrue("it is gone", () -> found.running().isEmpty());
     }
 
     @Test

@@ -150,6 +150,10 @@ class DeposedLeaderTest {
 
     /** All know that the index is committed, and nothing is on its way any more. */
     private void awaitQuiet(long index) {
+        // A member that lacks the mark of this commit could not be elected.
+        for (String id : cluster.ids()) {
+            await("the commit mark", () -> cluster.node(id).status().durableIndex() > index);
+        }
         for (String id : cluster.ids()) {
             await("a commit", () -> cluster.node(id).status().commitIndex() >= index);
         }

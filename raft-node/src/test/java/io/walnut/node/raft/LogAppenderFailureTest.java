@@ -11,7 +11,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -50,11 +49,8 @@ class LogAppenderFailureTest {
     @BeforeEach
     void start() throws Exception {
         cluster = LoopbackCluster.started(
-                directory,
-                3,
-                // Long enough to keep the leader on a busy machine.
-                options -> options.withElectionTimeout(Duration.ofSeconds(2))
-                        .withPeerCalls(List.of(counting(options.nodeId()))));
+                directory, 3, options -> options.withPeerCalls(List.of(counting(options.nodeId()))));
+
         leader = cluster.awaitLeader();
         List<String> followers =
                 cluster.ids().stream().filter(id -> !id.equals(leader)).toList();

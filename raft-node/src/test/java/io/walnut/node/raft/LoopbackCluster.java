@@ -23,10 +23,16 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
+import org.apache.ratis.server.impl.ElectionPause;
 
 /** Members of one group in this JVM, on loopback ports. */
 public final class LoopbackCluster implements AutoCloseable {
     static final Duration DEADLINE = Duration.ofSeconds(30);
+    /** Long enough to keep the leader on a busy machine. Neither the first election nor one after a stop waits for it. */
+    static final Duration STEADY = Duration.ofSeconds(2);
+    /** For members that have no leader to keep. */
+    static final Duration HASTY = Duration.ofMillis(300);
+
     public static final UUID GROUP = new UUID(0x57414c, 1);
 
     private final Path directory;
@@ -54,6 +60,7 @@ public final class LoopbackCluster implements AutoCloseable {
         for (Peer peer : cluster.peers) {
             cluster.start(peer.id());
         }
+        ElectionPause.standNow(cluster.node("n1").division(), Duration.ZERO);
         return cluster;
     }
 
@@ -61,7 +68,7 @@ public final class LoopbackCluster implements AutoCloseable {
         RecordingState state = new RecordingState();
         RaftOptions options = settings.apply(RaftOptions.of(id, GROUP, peers, directory(id))
                 .withBindHost("127.0.0.1")
-                .withElectionTimeout(Duration.ofMillis(300))
+                .withElectionTimeout(peers.size() == 1 ? HASTY : STEADY)
                 .withMaxEntryBytes(1 << 20)
                 .withSegmentBytes(4 << 20));
         RaftGroupNode node = RaftGroupNode.start(options, state, failure -> failures.put(id, failure));
@@ -99,8 +106,9 @@ public final class LoopbackCluster implements AutoCloseable {
     }
 
     public String awaitLeader() {
-        await("a leader", () -> readyLeader().isPresent());
-        return readyLeader().orElseThrow();
+        List<String> found = new ArrayList<>();
+        await("a leader", () -> readyLeader().map(found::add).isPresent());
+        return found.getFirst();
     }
 
     private Optional<String> readyLeader() {

@@ -11,9 +11,11 @@ import io.walnut.node.raft.vote.Promise;
 import io.walnut.node.raft.vote.PromiseKeeper;
 import io.walnut.node.raft.vote.StartRefusedException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -45,9 +47,14 @@ class LostEntriesTest {
     @SuppressWarnings("NullAway.Init") // each test starts one of its size
     private LoopbackCluster cluster;
 
+    private Duration electionTimeout = LoopbackCluster.STEADY;
+
     private void start(int members) throws IOException {
         cluster = LoopbackCluster.started(
-                directory, members, options -> options.withPeerCalls(List.of(new Polls(options.nodeId()))));
+                directory,
+                members,
+                options -> options.withElectionTimeout(electionTimeout)
+                        .withPeerCalls(List.of(new Polls(options.nodeId()))));
     }
 
     @AfterEach
@@ -100,12 +107,14 @@ class LostEntriesTest {
         String lossy = cluster.aFollower();
         byte[] older = Files.readAllBytes(newestSegment(lossy));
         submit("late", LATE);
+        cluster.awaitEqual();
         String whole = cluster.awaitLeader();
         Path crashed = imageOf(lossy);
         cluster.stop(lossy);
         cluster.stop(whole);
         bringBack(lossy, crashed, loss, older);
 
+        electionTimeout = LoopbackCluster.HASTY;
         int askedByIt = votesAsked(away);
         cluster.start(lossy);
         assertThat(cluster.node(lossy).missingEntries()).isPresent();
@@ -118,6 +127,9 @@ class LostEntriesTest {
         assertThat(List.of(away, lossy))
                 .noneMatch(id -> cluster.node(id).status().role() == RaftStatus.Role.LEADER);
 
+        electionTimeout = LoopbackCluster.STEADY;
+        cluster.stop(away);
+        cluster.start(away);
         cluster.stop(lossy);
         cluster.start(lossy);
         assertThat(cluster.node(lossy).missingEntries())
@@ -162,6 +174,7 @@ class LostEntriesTest {
 
     @Test
     void aMemberWithoutOthersRefusesToStartUntilTheLossIsAccepted() throws Exception {
+        electionTimeout = LoopbackCluster.HASTY;
         start(1);
         submit("early", EARLY);
         byte[] older = Files.readAllBytes(newestSegment("n1"));
@@ -216,17 +229,26 @@ class LostEntriesTest {
     }
 
     /** What is on a member's disk now: what a crash would leave. Waits until the member has written down how far its log reaches. */
-    private Path imageOf(String member) throws IOException {
+    private Path imageOf(String member) {
         Path group = cluster.groupDirectory(member);
         long applied = cluster.node(member).appliedIndex();
         await("the promise", () -> promised(group) >= applied);
         Path image = directory.resolve("image-of-" + member);
+        await("a whole copy", () -> copy(group, image));
+        return image;
+    }
+
+    /** Returns false if the member has renamed a file meanwhile. */
+    private static boolean copy(Path group, Path image) {
         try (var files = Files.walk(group)) {
+            DurableFiles.deleteTree(image);
             for (Path file : files.toList()) {
                 Files.copy(file, image.resolve(group.relativize(file).toString()));
             }
+            return true;
+        } catch (IOException | UncheckedIOException e) {
+            return false;
         }
-        return image;
     }
 
     private static long promised(Path group) {

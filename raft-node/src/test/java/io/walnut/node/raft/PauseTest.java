@@ -20,9 +20,13 @@ class PauseTest {
     void aClusterWhoseMembersWereAllPausedForADayContinues() throws Exception {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
             cluster.submit("before");
+            RaftGroupNode leader = cluster.node(cluster.awaitLeader());
+            long term = leader.status().term();
             for (String id : cluster.ids()) {
                 reportPause(cluster.node(id), TimeDuration.valueOf(1, TimeUnit.DAYS));
             }
+            // Ratis only queues the step-down. A command that overtakes it has an unknown outcome.
+            LoopbackCluster.await("a new term", () -> leader.status().term() > term);
             cluster.submit("after");
             cluster.awaitEqual();
             assertThat(cluster.failures()).isEmpty();

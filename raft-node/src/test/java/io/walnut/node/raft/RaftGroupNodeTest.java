@@ -191,10 +191,7 @@ class RaftGroupNodeTest {
     void aLeaderHearsAllFollowersWhileAnAppendWaitsForTheDisk() throws Exception {
         MessageGate gate = new MessageGate();
         try (LoopbackCluster cluster = LoopbackCluster.started(
-                directory,
-                3,
-                options -> options.withElectionTimeout(Duration.ofSeconds(2))
-                        .withPeerCalls(List.of(gate.of(options.nodeId()))))) {
+                directory, 3, options -> options.withPeerCalls(List.of(gate.of(options.nodeId()))))) {
             cluster.submit("first");
             cluster.awaitEqual();
             RaftGroupNode leader = cluster.node(cluster.awaitLeader());
@@ -233,7 +230,8 @@ class RaftGroupNodeTest {
 
     @Test
     void withoutAMajorityNothingIsAcknowledgedAndTheOutcomeIsUnknown() throws Exception {
-        try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
+        try (LoopbackCluster cluster =
+                LoopbackCluster.started(directory, 3, options -> options.withElectionTimeout(LoopbackCluster.HASTY))) {
             String leader = cluster.awaitLeader();
             for (String id : cluster.ids()) {
                 if (!id.equals(leader)) {
@@ -250,6 +248,7 @@ class RaftGroupNodeTest {
     void aReadBarrierOnAFollowerSeesWhatWasAcknowledgedBefore() throws Exception {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
             String follower = cluster.aFollower();
+            await("the follower knows", () -> cluster.node(follower).leader().isPresent());
             for (int i = 0; i < 20; i++) {
                 Applied applied = cluster.submit("command " + i);
                 long seen = cluster.node(follower).readBarrier().get(30, TimeUnit.SECONDS);
@@ -338,6 +337,7 @@ class RaftGroupNodeTest {
                 appends.add(leader.submit(text(i + filler)));
             }
             CompletableFuture.allOf(appends.toArray(CompletableFuture[]::new)).get(60, TimeUnit.SECONDS);
+            cluster.awaitEqual();
             for (String id : cluster.ids()) {
                 if (!id.equals(follower)) {
                     cluster.node(id).takeSnapshot();
@@ -426,6 +426,9 @@ class RaftGroupNodeTest {
                     "matches",
                     () -> cluster.node(leader).status().matchIndexes().values().stream()
                             .allMatch(index -> index >= applied.index()));
+            await(
+                    "all commit indexes",
+                    () -> cluster.node(leader).status().commitIndexes().size() >= 3);
             RaftStatus status = cluster.node(leader).status();
             assertThat(status.role()).isEqualTo(RaftStatus.Role.LEADER);
             assertThat(status.matchIndexes()).hasSize(2).doesNotContainKey(leader);

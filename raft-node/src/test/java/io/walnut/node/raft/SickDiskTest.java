@@ -52,6 +52,7 @@ class SickDiskTest {
                 3,
                 options -> options.withWalObserver(disks.computeIfAbsent(options.nodeId(), _ -> new SlowWrites())));
         cluster.submit("before");
+        cluster.awaitEqual();
     }
 
     @AfterEach
@@ -95,6 +96,9 @@ class SickDiskTest {
         String next = awaitLeaderOtherThan(sick);
         submitTo(next, "after").orTimeout(20, TimeUnit.SECONDS).join();
 
+        await(
+                "the hang is noticed",
+                () -> cluster.node(sick).slowDisk().orElse("").contains("does not answer"));
         RaftStatus status = cluster.node(sick).status();
         assertThat(status.troubles())
                 .singleElement()

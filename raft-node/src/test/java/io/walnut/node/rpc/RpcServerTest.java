@@ -60,6 +60,10 @@ class RpcServerTest {
     private LogServiceGrpc.LogServiceBlockingStub stub;
 
     RpcServerTest() throws Exception {
+        connect("60s");
+    }
+
+    private void connect(String appendTimeout) throws Exception {
         int port = FreePorts.onLoopback(1).getFirst();
         NodeConfig config = NodeConfig.load(
                 null,
@@ -71,7 +75,7 @@ class RpcServerTest {
                         "cluster.id", "test",
                         "cluster.peers", "n1=127.0.0.1:1:2",
                         "client.port", Integer.toString(port),
-                        "append.timeout", "1s",
+                        "append.timeout", appendTimeout,
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
         server = RpcServer.start(config, logs, metrics);
@@ -275,7 +279,10 @@ class RpcServerTest {
     }
 
     @Test
-    void appendThatIsNotAnsweredInTimeHasAnUnknownOutcome() {
+    void appendThatIsNotAnsweredInTimeHasAnUnknownOutcome() throws Exception {
+        channel.shutdownNow();
+        server.close();
+        connect("1s");
         logs.hold();
 
         assertFails(ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN, "may have been applied", () -> stub.append(append("v")));
@@ -465,7 +472,7 @@ class RpcServerTest {
         assertThat(tail.next().getAtEnd()).isTrue();
         server.stop(Duration.ofSeconds(5));
         assertFails(ErrorCode.ERROR_CODE_UNAVAILABLE, "stopping", tail::next);
-        assertThat(logs.listeners()).isZero();
+        await(() -> logs.listeners() == 0);
     }
 
     /** The client's end of an append stream. */
