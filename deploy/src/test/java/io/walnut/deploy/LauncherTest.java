@@ -50,7 +50,7 @@ class LauncherTest {
                 exit 0
                 fi
                 echo "$0 $*"
-                echo "JAVA_TOOL_OPTIONS=${JAVA_TOOL_OPTIONS:-} LC_ALL=${LC_ALL:-}"
+                echo "JAVA_TOOL_OPTIONS=${JAVA_TOOL_OPTIONS:-} LC_ALL=${LC_ALL:-} umask=$(umask)"
                 """.formatted(String.join("\n", version)));
         Files.setPosixFilePermissions(java, PosixFilePermissions.fromString("rwxr-xr-x"));
         return directory.resolve(name);
@@ -134,6 +134,15 @@ class LauncherTest {
                 .isEqualTo("walnut: " + name + " is closed; redirect it to /dev/null to discard it\n");
         assertThat(run(paths(java, java), launcher + " server " + redirection).exitCode())
                 .isZero();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"server, 0077", "up, 0077", "demo, 0077", "promote, 0077", "aot-cache, 0022", "read, 0022"})
+    void onlyVerbsThatWriteANodesDataMakeTheirFilesPrivate(String verb, String mask) throws Exception {
+        Path java = home("java25", "openjdk version \"25.0.1\" 2025-10-21 LTS");
+
+        assertThat(output(paths(java, java), "umask 022; " + launcher + " " + verb))
+                .contains("umask=" + mask);
     }
 
     private String runOn25(Map<String, String> environment, String... arguments) throws Exception {
