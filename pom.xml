@@ -178,6 +178,12 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
+      <dependency>
+        <!-- The Reactive Streams TCK wants a version with advisories. -->
+        <groupId>org.testng</groupId>
+        <artifactId>testng</artifactId>
+        <version>7.12.0</version>
+      </dependency>
       <!-- Transitive dependencies on whose version others disagree. -->
       <dependency>
         <groupId>net.bytebuddy</groupId>
@@ -395,6 +401,18 @@
           <version>3.6.2</version>
         </plugin>
         <plugin>
+          <groupId>org.cyclonedx</groupId>
+          <artifactId>cyclonedx-maven-plugin</artifactId>
+          <version>2.9.3</version>
+          <configuration>
+            <projectType>application</projectType>
+            <outputFormat>json</outputFormat>
+            <outputName>sbom.cdx</outputName>
+            <outputReactorProjects>false</outputReactorProjects>
+            <skipAttach>true</skipAttach>
+          </configuration>
+        </plugin>
+        <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
           <version>3.10.3</version>
@@ -526,6 +544,15 @@
                   <version>[3.8.6,)</version>
                 </requireMavenVersion>
                 <dependencyConvergence/>
+                <bannedDependencies>
+                  <message>This version was replaced because of a security advisory. Use a later one: see docs/DEPENDENCIES.md.</message>
+                  <excludes>
+                    <exclude>ch.qos.logback:*:(,1.6.0)</exclude>
+                    <exclude>com.google.guava:guava:(,33.8.0)</exclude>
+                    <exclude>org.assertj:assertj-core:(,3.27.7)</exclude>
+                    <exclude>org.testng:testng:(,7.7.0)</exclude>
+                  </excludes>
+                </bannedDependencies>
               </rules>
             </configuration>
           </execution>

@@ -20,7 +20,15 @@
       <includes>
         <include>LICENSE</include>
         <include>CHANGELOG.md</include>
+        <include>SECURITY.md</include>
         <include>docs/**</include>
+      </includes>
+    </fileSet>
+    <fileSet>
+      <directory>${project.build.directory}</directory>
+      <outputDirectory>/</outputDirectory>
+      <includes>
+        <include>sbom.cdx.json</include>
       </includes>
     </fileSet>
   </fileSets>
