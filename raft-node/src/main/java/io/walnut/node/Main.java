@@ -3,6 +3,7 @@ package io.walnut.node;
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
 import io.walnut.node.bench.ClusterBenchCommand;
+import io.walnut.node.certs.CertsCommand;
 import io.walnut.node.local.AotCacheCommand;
 import io.walnut.node.local.DemoCommand;
 import io.walnut.node.local.DownCommand;
@@ -37,6 +38,7 @@ public final class Main {
                 new ServerCommand(),
                 new PromoteCommand(),
                 new WalCommand(),
+                new CertsCommand(),
                 new UpCommand(),
                 new DownCommand(),
                 new DemoCommand(),

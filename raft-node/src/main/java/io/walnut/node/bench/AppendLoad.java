@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
@@ -69,9 +70,13 @@ public final class AppendLoad implements AutoCloseable {
 
     /** Starts appending to an existing log. */
     public AppendLoad(String endpoints, String log, Shape shape) {
+        this(() -> Walnut.builder().endpoints(endpoints), log, shape);
+    }
+
+    AppendLoad(Supplier<Walnut.Builder> builder, String log, Shape shape) {
         this.shape = shape;
         for (int i = 0; i < shape.clients; i++) {
-            threads.add(Thread.ofPlatform().daemon().name("bench-append-" + i).start(() -> run(endpoints, log)));
+            threads.add(Thread.ofPlatform().daemon().name("bench-append-" + i).start(() -> run(builder, log)));
         }
     }
 
@@ -101,9 +106,9 @@ public final class AppendLoad implements AutoCloseable {
         }
     }
 
-    private void run(String endpoints, String log) {
+    private void run(Supplier<Walnut.Builder> builder, String log) {
         Client client = new Client();
-        try (Walnut walnut = Walnut.connect(endpoints);
+        try (Walnut walnut = builder.get().build();
                 Appender appender = walnut.appender(
                         log, AppenderOptions.defaults(), batch -> client.acknowledged((int) batch.count()))) {
             client.append(appender);

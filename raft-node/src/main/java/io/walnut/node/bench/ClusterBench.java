@@ -239,7 +239,7 @@ final class ClusterBench {
     /** Fills the log that is read back, for at most as long as a row is measured. Returns the number of records. */
     private long fillBacklog() throws IOException, InterruptedException {
         walnut.createLog(BACKLOG);
-        try (AppendLoad load = new AppendLoad(cluster.endpoints(), BACKLOG, LARGE)) {
+        try (AppendLoad load = new AppendLoad(cluster::client, BACKLOG, LARGE)) {
             awaitAcknowledgement(load);
             long until = System.nanoTime() + WINDOWS * plan.window().toNanos();
             long records = 0;
@@ -273,7 +273,7 @@ final class ClusterBench {
         throwaway.guard(cluster::start);
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
         // A new client, because the old one may be waiting to reconnect to a node that was down.
-        try (Walnut fresh = Walnut.connect(cluster.endpoints())) {
+        try (Walnut fresh = cluster.client().build()) {
             long committed = fresh.status().commitIndex();
             for (NodeLayout node : cluster.nodes()) {
                 await(
@@ -284,7 +284,7 @@ final class ClusterBench {
     }
 
     private AppendLoad load(Shape shape) {
-        return new AppendLoad(cluster.endpoints(), LOG, shape);
+        return new AppendLoad(cluster::client, LOG, shape);
     }
 
     private void emptyLog() {

@@ -85,6 +85,9 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
             description = "Heap of each node (default: ${DEFAULT-VALUE}).")
     String heap = "1g";
 
+    @Option(names = "--tls", description = "Use mutual TLS between the nodes and for the clients.")
+    boolean tls;
+
     @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
     @Nullable
     Path json;
@@ -142,7 +145,7 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
         throwaway.guard(() -> report.begin(Fio.probe(cluster.directory(), fioTime, report::note)));
         throwaway.guard(cluster::start);
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
-        try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
+        try (Walnut walnut = cluster.client().build()) {
             new ClusterBench(throwaway, walnut, plan, report).run();
         }
     }
@@ -150,8 +153,8 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     private LocalCluster create() throws IOException {
         Path own = Files.createTempDirectory(directory, "walnut-bench-");
         try {
-            return LocalCluster.create(
-                    own, LocalCluster.Settings.ofNodes(ClusterPlan.NODES).heap(heap));
+            var settings = LocalCluster.Settings.ofNodes(ClusterPlan.NODES).heap(heap);
+            return LocalCluster.create(own, tls ? settings.tls(own) : settings);
         } catch (IOException e) {
             Files.deleteIfExists(own);
             throw e;
@@ -170,7 +173,8 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
                 time("--warm-up", warmUp, 0),
                 time("--row-warm-up", rowWarmUp, 0),
                 time("--window", window, 0.1),
-                heap);
+                heap,
+                tls);
     }
 
     private List<Row> rowsNamed(String name) {

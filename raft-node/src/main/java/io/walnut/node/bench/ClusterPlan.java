@@ -10,7 +10,7 @@ import java.util.Locale;
  * @param warmUp mixed load before the first row, for the JIT compilers
  * @param rowWarmUp load of a row before its first window
  */
-record ClusterPlan(List<Row> rows, Duration warmUp, Duration rowWarmUp, Duration window, String heap) {
+record ClusterPlan(List<Row> rows, Duration warmUp, Duration rowWarmUp, Duration window, String heap, boolean tls) {
     static final int NODES = 3;
     static final int WINDOWS = 3;
 

@@ -84,7 +84,7 @@ final class ClusterReport {
         return List.of(
                 "Machine: " + machine.line(),
                 "Cluster: three fresh processes on loopback, each with a heap of " + plan.heap()
-                        + "; the clients run in a fourth",
+                        + "; the clients run in a fourth" + (plan.tls() ? "; all connections use mutual TLS" : ""),
                 "Method: " + text(plan.warmUp()) + " of warm-up; then for each row " + text(plan.rowWarmUp())
                         + " of warm-up and three windows of " + text(plan.window()),
                 fio == null
@@ -102,6 +102,7 @@ final class ClusterReport {
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
         fields.put("machine", machine.line());
         fields.put("heap", plan.heap());
+        fields.put("tls", plan.tls());
         fields.put("warm_up_s", ClusterPlan.seconds(plan.warmUp()));
         fields.put("row_warm_up_s", ClusterPlan.seconds(plan.rowWarmUp()));
         fields.put("window_s", ClusterPlan.seconds(plan.window()));

@@ -39,6 +39,8 @@ import org.bouncycastle.util.IPAddress;
 
 /** A certificate authority whose key lies unencrypted in a directory. All files that it writes have mode 0600. */
 public final class DevAuthority {
+    public static final List<String> LOOPBACK = List.of("localhost", "127.0.0.1", "::1");
+
     private static final String KEY_FILE = "ca.key";
     private static final Duration CA_LIFE = Duration.ofDays(3650);
     private static final Duration LIFE = Duration.ofDays(365);
@@ -58,6 +60,10 @@ public final class DevAuthority {
     /** Opens the authority in a directory, or creates one there. */
     public static DevAuthority at(Path directory) throws IOException {
         if (!Files.exists(directory.resolve(Pem.CA_FILE))) {
+            if (Files.exists(directory.resolve(KEY_FILE))) {
+                throw new IOException(
+                        directory + " has ca.key but no ca.crt; restore that, or delete the key to start anew");
+            }
             create(directory);
         }
         X509Certificate certificate =

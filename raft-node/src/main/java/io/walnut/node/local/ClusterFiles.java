@@ -106,6 +106,7 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
         for (NodeLayout node : nodes) {
             deleteTree(node.directory());
         }
+        deleteTree(Certificates.ownOf(directory).directory());
         Files.deleteIfExists(directory.resolve(UpLock.FILE));
         try (Stream<Path> children = Files.list(directory)) {
             List<Path> left = children.sorted().toList();

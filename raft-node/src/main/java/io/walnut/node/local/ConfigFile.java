@@ -4,6 +4,8 @@ import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
+import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
+import io.walnut.client.Tls;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -13,6 +15,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +30,8 @@ final class ConfigFile {
     static final String NAME = "walnut.yaml";
     private static final String DATA = "data";
     private static final Pattern DATA_DIR_LINE = Pattern.compile("(?m)^(\\s*data-dir:).*$");
-    private static final ObjectMapper YAML = new ObjectMapper(new YAMLFactory());
+    private static final ObjectMapper YAML =
+            new ObjectMapper(new YAMLFactory().disable(YAMLGenerator.Feature.SPLIT_LINES));
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private ConfigFile() {}
@@ -120,8 +124,27 @@ final class ConfigFile {
         Path written = Path.of(YAML.readTree(text).at("/node/data-dir").asText());
         if (!written.toAbsolutePath().normalize().equals(data)) {
             String value = Matcher.quoteReplacement(JSON.writeValueAsString(data.toString()));
+            // The cluster's own certificates have moved along.
+            text = text.replace(ownCertificates(written, node), ownCertificates(data, node));
             replace(node.configFile(), DATA_DIR_LINE.matcher(text).replaceFirst("$1 " + value));
         }
+    }
+
+    private static String ownCertificates(Path data, NodeLayout node) throws IOException {
+        return JSON.writeValueAsString(
+                Certificates.ownOf(data.resolve("../..")).of(node.id()).toString());
+    }
+
+    /** Returns the value of a key such as {@code tls.dir}, or null. */
+    static @Nullable String value(NodeLayout node, String key) throws IOException {
+        JsonNode config = YAML.readTree(node.configFile().toFile());
+        return (config.has(key) ? config.get(key) : config.at("/" + key.replace('.', '/'))).textValue();
+    }
+
+    /** Returns the node's own credentials, with which one can ask for the status. Empty without TLS. */
+    static Optional<Tls> tls(NodeLayout node) throws IOException {
+        return Tls.fromSettings(
+                value(node, "tls.dir"), value(node, "tls.ca"), value(node, "tls.cert"), value(node, "tls.key"));
     }
 
     private static Map<String, Object> config(
@@ -143,7 +166,10 @@ final class ConfigFile {
         put(root, "client.port", node.clientPort());
         put(root, "peer.port", node.peerPort());
         put(root, "http.port", node.httpPort());
-        further.forEach((key, value) -> put(root, key, value));
+        further.forEach((key, value) -> put(
+                root,
+                key,
+                value instanceof Certificates each ? each.of(node.id()).toString() : value));
         return root;
     }
 

@@ -1,7 +1,10 @@
 package io.walnut.node.local;
 
+import io.walnut.client.Tls;
+import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.net.http.HttpClient;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -71,6 +74,11 @@ public final class LocalCluster implements AutoCloseable {
 
         public Settings heap(String size) {
             return new Settings(nodes, firstPort, size, config);
+        }
+
+        /** Turns on TLS, with a development CA that is made in the directory of the cluster. */
+        public Settings tls(Path clusterDirectory) {
+            return with("tls.dir", Certificates.ownOf(clusterDirectory));
         }
 
         /** Adds a value to the configuration of every node, by its dotted key, such as {@code wal.segment-size}. */
@@ -162,6 +170,13 @@ public final class LocalCluster implements AutoCloseable {
         return nodes().stream().map(NodeLayout::endpoint).collect(Collectors.joining(","));
     }
 
+    /** Returns a builder of a client. After a start with {@link Settings#tls}, that is the admin. */
+    public Walnut.Builder client() {
+        Walnut.Builder client = Walnut.builder().endpoints(endpoints());
+        Path admin = Certificates.ownOf(directory()).admin();
+        return Files.exists(admin) ? client.tls(Tls.fromDirectory(admin)) : client;
+    }
+
     /** Starts every node that is not running. Does not wait until they are ready. */
     public void start() throws IOException {
         for (String id : processes.keySet()) {
@@ -194,6 +209,10 @@ public final class LocalCluster implements AutoCloseable {
 
     private void start(String id, List<String> options, Map<String, String> environment) throws IOException {
         ConfigFile.setDataDirectory(node(id));
+        Certificates own = Certificates.ownOf(directory());
+        if (own.of(id).toString().equals(ConfigFile.value(node(id), "tls.dir"))) {
+            own.renew(id);
+        }
         process(id).start(options, environment);
     }
 

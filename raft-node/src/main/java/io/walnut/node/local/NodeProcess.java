@@ -72,7 +72,12 @@ final class NodeProcess {
             "WALNUT_PEERS",
             "WALNUT_CLIENT_PORT",
             "WALNUT_PEER_PORT",
-            "WALNUT_HTTP_PORT");
+            "WALNUT_HTTP_PORT",
+            "WALNUT_TLS_DIR",
+            "WALNUT_TLS_CA",
+            "WALNUT_TLS_CERT",
+            "WALNUT_TLS_KEY",
+            "WALNUT_ACCESS_FILE");
 
     /** The file that a running server holds a lock on. */
     private static final String LOCK_FILE = "node.lock";
@@ -140,6 +145,8 @@ final class NodeProcess {
                 .redirectOutput(
                         ProcessBuilder.Redirect.appendTo(layout.outputFile().toFile()));
         builder.environment().keySet().removeAll(OVERRIDES);
+        // The credentials of the user's commands are not for a node.
+        builder.environment().keySet().removeIf(name -> name.matches("WALNUT_(CLIENT_TLS_|ACCESS_TOKEN).*"));
         builder.environment().putAll(environment);
         Process process = builder.start();
         process.getOutputStream().close();

@@ -4,6 +4,8 @@ import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.ConnectException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -13,7 +15,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 
 /** Waits until the nodes of a local cluster are ready, and finds out why others are not. */
 final class ReadyWait {
@@ -43,8 +44,8 @@ final class ReadyWait {
         var waiting = new ArrayList<>(nodes);
         var notReady = new TreeMap<String, String>();
         var silentSince = new HashMap<String, Long>();
-        try (Walnut client =
-                Walnut.builder().endpoints(endpoints()).deadline(STATUS_TIMEOUT).build()) {
+        var clients = new HashMap<NodeProcess, Walnut>();
+        try {
             while (!waiting.isEmpty()) {
                 for (NodeProcess node : List.copyOf(waiting)) {
                     if (node.running().isEmpty()) {
@@ -52,11 +53,20 @@ final class ReadyWait {
                         notReady.put(node.id(), "node " + node.id() + " ended: " + lastWord(node));
                         continue;
                     }
-                    NodeProcess.Answer answer = node.ask();
+                    NodeProcess.Answer answer;
+                    try {
+                        answer = ask(node, clients);
+                    } catch (WalnutException.Unauthenticated
+                            | WalnutException.PermissionDenied
+                            | UncheckedIOException e) {
+                        waiting.remove(node);
+                        notReady.put(node.id(), "node " + node.id() + " cannot be used: " + e.getMessage());
+                        continue;
+                    }
                     if (answer != NodeProcess.Answer.NONE) {
                         silentSince.remove(node.id());
                     }
-                    if (answer == NodeProcess.Answer.READY && isItself(client, node.layout())) {
+                    if (answer == NodeProcess.Answer.READY && isItself(client(node, clients), node.layout())) {
                         waiting.remove(node);
                     } else if (answer == NodeProcess.Answer.NONE
                             && System.nanoTime() - silentSince.computeIfAbsent(node.id(), _ -> System.nanoTime())
@@ -71,7 +81,9 @@ final class ReadyWait {
                         String why = late
                                 ? " was not ready within " + timeout.toSeconds() + " s: "
                                 : " cannot become ready without a majority: ";
-                        notReady.put(node.id(), "node " + node.id() + why + ownReason(client, node) + lastWord(node));
+                        notReady.put(
+                                node.id(),
+                                "node " + node.id() + why + ownReason(client(node, clients), node) + lastWord(node));
                     }
                     break;
                 }
@@ -81,17 +93,44 @@ final class ReadyWait {
                 }
                 LockSupport.parkNanos(PROBE_INTERVAL_NANOS);
             }
+        } finally {
+            clients.values().forEach(Walnut::close);
         }
         return notReady;
+    }
+
+    /** Each node is asked with its own certificate, if it has one, because there may be none for a client. */
+    private static Walnut client(NodeProcess node, Map<NodeProcess, Walnut> clients) throws IOException {
+        Walnut.Builder builder =
+                Walnut.builder().endpoints(node.layout().endpoint()).deadline(STATUS_TIMEOUT);
+        if (!clients.containsKey(node)) {
+            ConfigFile.tls(node.layout()).ifPresent(builder::tls);
+        }
+        return clients.computeIfAbsent(node, _ -> builder.build());
+    }
+
+    private static NodeProcess.Answer ask(NodeProcess node, Map<NodeProcess, Walnut> clients)
+            throws IOException, InterruptedException {
+        if (ConfigFile.tls(node.layout()).isEmpty()) {
+            return node.ask();
+        }
+        try {
+            return client(node, clients)
+                            .status(node.layout().endpoint())
+                            .notReady()
+                            .isEmpty()
+                    ? NodeProcess.Answer.READY
+                    : NodeProcess.Answer.NOT_READY;
+        } catch (WalnutException.Unauthenticated | WalnutException.PermissionDenied | WalnutException.Interrupted e) {
+            throw e;
+        } catch (WalnutException e) {
+            return e.getCause() instanceof ConnectException ? NodeProcess.Answer.NOT_READY : NodeProcess.Answer.NONE;
+        }
     }
 
     /** Returns how many nodes of a cluster must run for it to work. */
     static int majority(int nodes) {
         return nodes / 2 + 1;
-    }
-
-    private String endpoints() {
-        return nodes.stream().map(node -> node.layout().endpoint()).collect(Collectors.joining(","));
     }
 
     /** Returns whether the answer comes from this node. If its process has ended, another cluster may answer on its port. */

@@ -1,5 +1,7 @@
 package io.walnut.node.local;
 
+import io.walnut.cli.context.CredentialOptions;
+import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -8,6 +10,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -56,6 +59,24 @@ public final class UpCommand implements Callable<Integer> {
             description = "Heap of each node (default: ${DEFAULT-VALUE}).")
     String heap = LocalCluster.DEFAULT_HEAP;
 
+    @Option(names = "--tls", description = "Use TLS, with a development CA in the directory of the cluster.")
+    boolean tls;
+
+    @Option(
+            names = "--certs",
+            paramLabel = "DIR",
+            description =
+                    "Use TLS with existing certificates: ca.crt, tls.crt and tls.key in DIR/n1, DIR/n2 and so on.")
+    @Nullable
+    Path certs;
+
+    @Option(
+            names = "--access-file",
+            paramLabel = "FILE",
+            description = "File with the rights of clients. Implies --tls.")
+    @Nullable
+    Path accessFile;
+
     Duration startTimeout = LocalCluster.START_TIMEOUT;
 
     @Spec
@@ -76,8 +97,45 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private LocalCluster create() throws IOException {
-        return LocalCluster.create(
-                directory, LocalCluster.Settings.ofNodes(nodes).firstPort(port).heap(heap));
+        var settings = LocalCluster.Settings.ofNodes(nodes).firstPort(port).heap(heap);
+        if (certs != null) {
+            Certificates given = new Certificates(certs);
+            given.check(nodes);
+            settings = settings.with("tls.dir", given);
+        } else if (tls || accessFile != null) {
+            settings = settings.tls(directory);
+        }
+        if (accessFile != null) {
+            String unused = Pem.text(accessFile);
+            settings = settings.with(
+                    "access.file", accessFile.toAbsolutePath().normalize().toString());
+        }
+        return LocalCluster.create(directory, settings);
+    }
+
+    private void requireSame(NodeLayout node, String option, String key, @Nullable Path wanted) throws IOException {
+        if (wanted != null && !wanted.toAbsolutePath().normalize().toString().equals(ConfigFile.value(node, key))) {
+            throw wrong("the cluster in " + directory + " was not created with this " + option + "; set " + key
+                    + " in the walnut.yaml of each node, or choose another --dir");
+        }
+    }
+
+    private static void printCredentials(LocalCluster cluster, PrintWriter out) throws IOException {
+        String files = ConfigFile.value(cluster.nodes().getFirst(), "tls.dir");
+        if (files == null) {
+            if (ConfigFile.tls(cluster.nodes().getFirst()).isEmpty()
+                    && !CredentialOptions.fromVariables(System.getenv()).isEmpty()) {
+                out.println(
+                        "it has no TLS; to use it, unset the variables WALNUT_CLIENT_TLS_... and WALNUT_ACCESS_TOKEN...");
+            }
+            return;
+        }
+        Path admin = new Certificates(Path.of(files, "..")).admin();
+        out.println(
+                Files.exists(admin)
+                        ? "to use it as its admin: export WALNUT_CLIENT_TLS_DIR='"
+                                + admin.toString().replace("'", "'\\''") + "'"
+                        : "to use it, name the certificate of a client with --tls-dir or WALNUT_CLIENT_TLS_DIR");
     }
 
     /** Opens an existing cluster. Its nodes and ports cannot be changed. */
@@ -94,6 +152,13 @@ public final class UpCommand implements Callable<Integer> {
             throw wrong("--port is " + port + ", but the cluster in " + cluster.directory() + " was created with "
                     + itsPort + "; omit the option, or choose another --dir");
         }
+        NodeLayout first = cluster.nodes().getFirst();
+        if (tls && ConfigFile.tls(first).isEmpty()) {
+            throw wrong("the cluster in " + cluster.directory()
+                    + " was created without TLS; omit --tls, or choose another --dir");
+        }
+        requireSame(first, "--certs", "tls.dir", certs == null ? null : certs.resolve(first.id()));
+        requireSame(first, "--access-file", "access.file", accessFile);
         out.println("there is a cluster in " + cluster.directory() + " already; "
                 + (cluster.countRunning() == itsNodes
                         ? "all its nodes are running"
@@ -137,6 +202,7 @@ public final class UpCommand implements Callable<Integer> {
         }
         String status = program + " --endpoints " + cluster.endpoints() + " cluster status";
         if (notReady.isEmpty()) {
+            printCredentials(cluster, out);
             out.println("to see its state: " + status);
             out.println("to stop it: " + program + " down"
                     + (directory.equals(Path.of(DEFAULT_DIRECTORY)) ? "" : " --dir " + directory));

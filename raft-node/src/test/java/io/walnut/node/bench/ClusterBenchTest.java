@@ -125,7 +125,7 @@ class ClusterBenchTest {
 
     private ClusterReport report(Output output, RowResult.@Nullable Reference fio) {
         ClusterPlan plan = new ClusterPlan(
-                List.of(Row.LATENCY), Duration.ofSeconds(30), Duration.ZERO, Duration.ofMillis(500), "1g");
+                List.of(Row.LATENCY), Duration.ofSeconds(30), Duration.ZERO, Duration.ofMillis(500), "1g", false);
         Machine machine = new Machine("2 cores", "Linux", "ext4", "disk", "JDK 25");
         ClusterReport report = new ClusterReport(machine, plan, output, new PrintWriter(out), new PrintWriter(err));
         report.begin(fio);
