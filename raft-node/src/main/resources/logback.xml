@@ -1,8 +1,9 @@
 <configuration>
+  <conversionRule conversionWord="escaped" class="io.walnut.node.security.EscapedText"/>
   <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
     <encoder>
-      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSX, UTC} %-5level %logger{0} %msg%n</pattern>
+      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSX, UTC} %-5level %logger{0} %escaped%n</pattern>
     </encoder>
   </appender>
   <!-- One line per state change. Ratis and netty tell far more than an operator wants; WALNUT_RAFT_LOG_LEVEL brings it back. -->
@@ -12,8 +13,7 @@
   <logger name="org.apache.ratis" level="${WALNUT_RAFT_LOG_LEVEL:-ERROR}"/>
   <!-- A start that fails is told in one line by whoever started the node, not by a trace before it. -->
   <logger name="org.apache.ratis.util.LifeCycle" level="${WALNUT_RAFT_LOG_LEVEL:-OFF}"/>
-  <!-- Both report clients that hang up, with a stack trace for each. A metric that fails is told in the answer to the scraper. -->
-  <logger name="io.prometheus.metrics.exporter.httpserver.HttpExchangeAdapter" level="OFF"/>
+  <!-- It reports clients that hang up, with a stack trace for each. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>
   <root level="WARN">
     <appender-ref ref="stderr"/>

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import io.walnut.node.security.OwnerOnly;
 import io.walnut.wal.io.LockFile;
 import io.walnut.wal.io.StorageLockedException;
 import java.io.IOException;
@@ -28,7 +29,7 @@ final class DataDirectory implements AutoCloseable {
     static DataDirectory open(Path directory) throws StartException {
         Path absolute = directory.toAbsolutePath().normalize();
         try {
-            Files.createDirectories(absolute);
+            Files.createDirectories(absolute, OwnerOnly.directory(absolute));
         } catch (IOException e) {
             Path file = nearestExisting(absolute);
             if (!Files.isDirectory(file)) {

@@ -82,18 +82,22 @@ public final class EmbeddedWalnut {
 
     static NodeConfig config(Path directory, Map<String, String> settings) throws ConfigException {
         for (String key : settings.keySet()) {
-            if (key.startsWith("node.") || key.startsWith("cluster.") || key.endsWith(".port")) {
+            if (key.startsWith("node.") || key.startsWith("cluster.") || key.endsWith(".port") || guardsPorts(key)) {
                 throw new IllegalArgumentException(
                         key + " cannot be set here; expected a key that is not about a node's identity or ports,"
                                 + " such as limits.record-size");
             }
         }
         Map<String, String> keys = new HashMap<>(settings);
-        keys.put("node.id", GroupKind.EMBEDDED_MEMBER);
+        keys.put("node.id", GroupKind.EMBEDDED_MEMBER); keys.put("node.bind-host", "127.0.0.1");
         keys.put("node.data-dir", directory.toAbsolutePath().toString());
         keys.put("cluster.id", GroupKind.EMBEDDED_ID.toString());
         keys.put("cluster.peers", GroupKind.EMBEDDED_MEMBER + "=127.0.0.1:7421:7420"); // required, but never used
         return NodeConfig.load(null, Map.of(), keys);
+    }
+
+    static boolean guardsPorts(String key) {
+        return key.startsWith("tls.") || key.startsWith("access.") || key.startsWith("audit.");
     }
 
     static void awaitReady(Supplier<Health> node, Path directory) throws StartException {

@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import io.walnut.node.security.Guard;
 import io.walnut.cli.Build;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
@@ -120,8 +121,8 @@ public final class Node implements AutoCloseable {
         try {
             DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
             NodeMetrics metrics = new NodeMetrics();
-            RaftOptions raft =
-                    options(config, directory.raft()).withWalObserver(new WalMetrics(metrics.registry(), "walnut_wal"));
+            Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system())); RaftOptions raft =
+                    options(config, directory.raft()).withGuard(guard).withWalObserver(new WalMetrics(metrics.registry(), "walnut_wal"));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(member.apply(raft), onFailure));
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
@@ -130,7 +131,7 @@ public final class Node implements AutoCloseable {
                     opened,
                     embedded
                             ? RpcServer.startInProcess(config, logs, metrics)
-                            : RpcServer.start(config, logs, metrics));
+                            : RpcServer.start(config, logs, metrics, guard));
             Node node = new Node(config, group, logs, rpc, metrics, opened);
             if (embedded) {
                 return node;
@@ -138,10 +139,10 @@ public final class Node implements AutoCloseable {
             node.registerGauges();
             opened(
                     opened,
-                    HttpPort.start(
+                    new HttpPort(
                             new InetSocketAddress(
                                     config.bindHost(), config.ports().http()),
-                            node::health,
+                            guard, node::health,
                             metrics.registry(),
                             Map.of(
                                     "version",

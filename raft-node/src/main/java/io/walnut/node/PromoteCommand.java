@@ -1,5 +1,6 @@
 package io.walnut.node;
 
+import java.util.HashMap;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.cli.ExitCode;
@@ -71,7 +72,9 @@ final class PromoteCommand implements Callable<Integer> {
         NodeConfig embedded;
         NodeConfig first;
         try {
-            embedded = EmbeddedWalnut.config(directory, settings);
+            Map<String, String> withoutPorts = new HashMap<>(settings);
+ withoutPorts.keySet().removeIf(EmbeddedWalnut::guardsPorts);
+ embedded = EmbeddedWalnut.config(directory, withoutPorts);
             first = firstMember();
         } catch (ConfigException | IllegalArgumentException e) {
             throw new ParameterException(

@@ -1,4 +1,4 @@
 package io.walnut.node.config;
 
 /** The text of a value, and where it was found. */
-record Found(String text, Origin origin) {}
+public record Found(String text, Origin origin) {}

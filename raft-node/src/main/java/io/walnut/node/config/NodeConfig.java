@@ -31,7 +31,7 @@ public record NodeConfig(
         Append append,
         Snapshot snapshot,
         Duration electionTimeout,
-        ClientQuota quota) {
+        ClientQuota quota, SecurityConfig security) {
 
     /**
      * The ports that this node listens on.
@@ -115,7 +115,7 @@ public record NodeConfig(
                 new Append(get(values, Settings.IN_FLIGHT_ENTRIES), get(values, Settings.APPEND_TIMEOUT)),
                 new Snapshot(get(values, Settings.SNAPSHOT_BYTES), get(values, Settings.SNAPSHOT_EVERY)),
                 get(values, Settings.ELECTION_TIMEOUT),
-                new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)));
+                new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)), SecurityConfig.of(values));
         config.checkConsistency();
         return config;
     }
@@ -132,7 +132,7 @@ public record NodeConfig(
         return get(values, Settings.PEER_PORT);
     }
 
-    private static <T> T get(Map<String, Found> values, Setting<T> setting) throws ConfigException {
+    static <T> T get(Map<String, Found> values, Setting<T> setting) throws ConfigException {
         Found found = values.get(setting.key());
         if (found == null) {
             if (setting.fallback() == null) {

@@ -3,7 +3,7 @@ package io.walnut.node.config;
 import java.nio.file.Path;
 
 /** Where a value comes from. Error messages and {@code --print-config} name it. */
-sealed interface Origin {
+public sealed interface Origin {
     /** A flag on the command line. */
     record Flag(String name) implements Origin {
         @Override

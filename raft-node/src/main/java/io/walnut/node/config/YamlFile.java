@@ -23,21 +23,35 @@ import org.yaml.snakeyaml.reader.UnicodeReader;
  * Reads a YAML file into a flat map from paths like {@code wal.segment-size} or {@code cluster.peers[0].id} to values. Each value
  * comes with its line and column, so that later error messages can name them.
  */
-final class YamlFile {
+public final class YamlFile {
     private static final char REPLACEMENT = '\uFFFD';
 
     private final Path file;
     private final Map<String, Found> values = new LinkedHashMap<>();
 
-    private YamlFile(Path file) {
+    private final boolean isConfiguration;
+
+    private YamlFile(Path file, boolean isConfiguration) {
+        this.isConfiguration = isConfiguration;
         this.file = file;
     }
 
     static Map<String, Found> read(Path file) throws ConfigException {
+        return read(file, true);
+    }
+
+    /** Reads a file that may be a secret, named by mistake, and so is never quoted. Lists and values may be empty, and are then left out. */
+    public static Map<String, Found> readAccessFile(Path file) throws ConfigException {
+        return read(file, false);
+    }
+
+    private static Map<String, Found> read(Path file, boolean isConfiguration) throws ConfigException {
+        String named = (isConfiguration ? "configuration file " : "access file ") + file;
+        String option = isConfiguration ? "--config" : "access.file";
         YAMLFactory factory = YAMLFactory.builder()
                 .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                 .build();
-        YamlFile yaml = new YamlFile(file);
+        YamlFile yaml = new YamlFile(file, isConfiguration);
         try (JsonParser parser = factory.createParser(text(file))) {
             JsonToken first = parser.nextToken();
             if (first == JsonToken.START_OBJECT) {
@@ -46,7 +60,7 @@ final class YamlFile {
                 throw yaml.at(
                         parser.currentTokenLocation(),
                         "expected a mapping (key: value), found "
-                                + (first == JsonToken.START_ARRAY ? "a list" : "'" + parser.getText() + "'"));
+                                + (first == JsonToken.START_ARRAY ? "a list" : isConfiguration ? "'" + parser.getText() + "'" : "text"));
             }
             if (first != null && parser.nextToken() != null) {
                 throw yaml.at(
@@ -56,13 +70,13 @@ final class YamlFile {
         } catch (JacksonException e) {
             throw yaml.malformed(e);
         } catch (MalformedInputException e) {
-            throw new ConfigException("configuration file " + file + lineThatIsNotUtf8(file)
+            throw new ConfigException(named + lineThatIsNotUtf8(file)
                     + " is neither UTF-8 nor UTF-16 with a byte-order mark; save the file as UTF-8");
         } catch (NoSuchFileException e) {
-            throw new ConfigException("configuration file " + file + " does not exist; name another with --config");
+            throw new ConfigException(named + " does not exist; name another with " + option);
         } catch (IOException e) {
-            throw new ConfigException("configuration file " + file + " cannot be read: " + e.getMessage()
-                    + "; name a readable file with --config");
+            throw new ConfigException(named + " cannot be read: " + e.getMessage()
+                    + "; name a readable file with " + option);
         }
         return yaml.values;
     }
@@ -117,7 +131,7 @@ final class YamlFile {
     }
 
     private void requireSome(int before, JsonLocation place, String path) throws ConfigException {
-        if (values.size() == before && !path.isEmpty()) {
+        if (values.size() == before && !path.isEmpty() && isConfiguration) {
             throw noValue(place, path);
         }
     }
@@ -133,11 +147,10 @@ final class YamlFile {
             default -> {
                 JsonLocation place = parser.currentTokenLocation();
                 String text = parser.getText();
-                if (token == JsonToken.VALUE_NULL || text.isEmpty()) {
-                    throw noValue(place, path);
-                }
-                values.put(path, new Found(text, new Origin.File(file, place.getLineNr(), place.getColumnNr())));
-            }
+                if (token != JsonToken.VALUE_NULL && !text.isEmpty()) {
+ values.put(path, new Found(text, new Origin.File(file, place.getLineNr(), place.getColumnNr())));
+ } else if (isConfiguration) { throw noValue(place, path); }
+}
         }
     }
 

@@ -1,105 +1,164 @@
 package io.walnut.node.http;
 
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
+import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import java.util.concurrent.TimeUnit;
+import io.walnut.node.door.Visitor;
+import io.walnut.node.door.PortThreads;
+import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import io.walnut.node.door.Door;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.walnut.node.security.Right;
+import io.grpc.netty.shaded.io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.FullHttpResponse;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpHeaderNames;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpObject;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpServerCodec;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpDecoderConfig;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
+import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
+
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.walnut.node.security.Guard;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.RefusedException;
+
 import com.codahale.metrics.MetricRegistry;
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpHandler;
-import com.sun.net.httpserver.HttpServer;
-import io.prometheus.metrics.exporter.httpserver.MetricsHandler;
-import io.prometheus.metrics.instrumentation.dropwizard.DropwizardExports;
-import io.prometheus.metrics.model.registry.PrometheusRegistry;
-import io.prometheus.metrics.model.snapshots.InfoSnapshot;
-import io.prometheus.metrics.model.snapshots.Labels;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.net.InetSocketAddress;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
 import java.util.Map;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
+import java.nio.charset.StandardCharsets;
 
-/** The HTTP port of a node, which serves health probes and metrics. Each request runs in a virtual thread. */
+
+/**
+ * The HTTP port of a node, which serves health probes and metrics. A connection carries one request, which runs in a virtual thread,
+ * and stays within the {@link Door}'s limits for strangers.
+ */
 public final class HttpPort implements AutoCloseable {
-    private static final int BACKLOG = 64;
+    private static final int MAX_HEADER_BYTES = 16 << 10;
+    private static final Map<String, Predicate<Health>> PROBES = Map.of("/livez", Health::live, "/startupz", Health::started, "/readyz", Health::ready);
 
-    private final HttpServer server;
-    private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
-
-    private HttpPort(HttpServer server) {
-        this.server = server;
-    }
+    private final Door door;
+    private final Supplier<Health> health;
+    private final PrometheusScrapeHandler metrics;
+    private final PortThreads threads;
+    private final Channel listener;
 
     /**
-     * Starts a server that listens on an address.
+     * Opens the port.
      *
      * @param build the labels of {@code walnut_build_info}
-     * @throws IOException if the port cannot be bound
      */
-    public static HttpPort start(
-            InetSocketAddress address, Supplier<Health> health, MetricRegistry metrics, Map<String, String> build)
-            throws IOException {
-        HttpPort port = new HttpPort(HttpServer.create(address, BACKLOG));
-        port.server.setExecutor(port.handlers);
-        port.probe("/livez", health, Health::live);
-        port.probe("/startupz", health, Health::started);
-        port.probe("/readyz", health, Health::ready);
-        port.server.createContext("/metrics", new MetricsHandler(exported(metrics, build)));
-        port.server.createContext("/", HttpPort::notFound);
-        port.server.start();
-        return port;
+    public HttpPort(InetSocketAddress address, Guard guard, Supplier<Health> health, MetricRegistry metrics, Map<String, String> build) throws IOException {
+        this.door = new Door(guard, "HTTP", "http/1.1", 0);
+        this.health = health;
+        this.metrics = Scrape.handler(metrics, build);
+        this.threads = new PortThreads("http", 1);
+        ChannelFuture bound = new ServerBootstrap().group(threads.group()).channelFactory(PortThreads::newListener)
+                .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
+                .childHandler(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        channel.pipeline().addLast(new HttpServerCodec(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEADER_BYTES)), new Exchange(door.enter(channel)));
+                    }
+                }).bind(address).awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            threads.close();
+            throw new IOException("cannot open the HTTP port at " + address + ": " + bound.cause().getMessage(), bound.cause());
+        }
+        listener = bound.channel();
     }
 
-    private static PrometheusRegistry exported(MetricRegistry metrics, Map<String, String> build) {
-        PrometheusRegistry registry = new PrometheusRegistry();
-        registry.register(new DropwizardExports(metrics));
-        InfoSnapshot info = InfoSnapshot.builder()
-                .name("walnut_build")
-                .help("The versions that this node runs on.")
-                .dataPoint(InfoSnapshot.InfoDataPointSnapshot.builder()
-                        .labels(Labels.of(build.entrySet().stream()
-                                .flatMap(entry -> Stream.of(entry.getKey(), entry.getValue()))
-                                .toArray(String[]::new)))
-                        .build())
-                .build();
-        registry.register(() -> info);
-        return registry;
-    }
+    private final class Exchange extends SimpleChannelInboundHandler<HttpObject> {
+        private final Visitor visitor;
+        private boolean asked;
 
-    private void probe(String path, Supplier<Health> health, Predicate<Health> question) {
-        HttpHandler handler = exchange -> {
-            Health now = health.get();
-            boolean yes = question.test(now);
-            answer(exchange, yes ? 200 : 503, yes ? "ok\n" : now.reason() + "\n");
-        };
-        server.createContext(path, handler);
-    }
+        Exchange(Visitor visitor) {
+            this.visitor = visitor;
+        }
 
-    private static void notFound(HttpExchange exchange) throws IOException {
-        answer(exchange, 404, "not found; available are /livez, /readyz, /startupz and /metrics\n");
-    }
-
-    private static void answer(HttpExchange exchange, int status, String text) throws IOException {
-        byte[] body = text.getBytes(StandardCharsets.UTF_8);
-        exchange.getResponseHeaders().set("Content-Type", "text/plain; charset=utf-8");
-        boolean head = exchange.getRequestMethod().equals("HEAD");
-        exchange.sendResponseHeaders(status, head ? -1 : body.length);
-        try (OutputStream out = exchange.getResponseBody()) {
-            if (!head) {
-                out.write(body);
+        @Override
+        protected void channelRead0(ChannelHandlerContext context, HttpObject part) {
+            if (!asked && part instanceof HttpRequest request) {
+                asked = true;
+                Thread.startVirtualThread(() -> {
+                    if (context.channel().isOpen()) {
+                        FullHttpResponse response = answer(visitor, request);
+                        HttpUtil.setKeepAlive(response, false);
+                        HttpUtil.setContentLength(response, response.content().readableBytes());
+                        var _ = context.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
+                    }
+                });
             }
         }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext context, Object event) {
+            if (!asked && event instanceof ChannelInputShutdownEvent) {
+                var _ = context.close();
+            }
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            var _ = context.close();
+        }
+    }
+
+    private FullHttpResponse answer(Visitor visitor, HttpRequest request) {
+        if (!request.decoderResult().isSuccess() || request.protocolVersion().majorVersion() != 1) {
+            return text(HttpResponseStatus.BAD_REQUEST, "expected a request of HTTP/1.1 with at most " + MAX_HEADER_BYTES + " bytes of headers");
+        }
+        String path = request.uri().replaceFirst("^https?://[^/]*", "");
+        try {
+            Caller caller = visitor.identify(request.headers().get(HttpHeaderNames.AUTHORIZATION));
+            for (var probe : PROBES.entrySet()) {
+                if (path.startsWith(probe.getKey())) {
+                    Health now = health.get();
+                    return probe.getValue().test(now) ? text(HttpResponseStatus.OK, "ok") : text(HttpResponseStatus.SERVICE_UNAVAILABLE, now.reason());
+                }
+            }
+            if (!path.startsWith("/metrics")) {
+                return text(HttpResponseStatus.NOT_FOUND, "not found; available are /livez, /readyz, /startupz and /metrics");
+            }
+            caller.require(Right.METRICS, "");
+            Scrape scrape = new Scrape(request, new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK));
+            metrics.handleRequest(scrape);
+            return scrape.response();
+        } catch (RefusedException e) {
+            FullHttpResponse refusal = text(e.who().isPresent() ? HttpResponseStatus.FORBIDDEN : HttpResponseStatus.UNAUTHORIZED, visitor.refused("an HTTP request", e));
+            refusal.headers().set(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
+            return refusal;
+        } catch (IOException | RuntimeException e) {
+            return text(HttpResponseStatus.INTERNAL_SERVER_ERROR, "cannot answer: " + e);
+        }
+    }
+
+    private static FullHttpResponse text(HttpResponseStatus status, String line) {
+        FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, Unpooled.copiedBuffer(line + "\n", StandardCharsets.UTF_8));
+        response.headers().set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8");
+        return response;
     }
 
     /** Returns the port on which the server listens. */
     public int port() {
-        return server.getAddress().getPort();
+        return ((InetSocketAddress) listener.localAddress()).getPort();
     }
 
     @Override
     public void close() {
-        server.stop(0);
-        handlers.close();
+        boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
+        door.close();
+        threads.close();
     }
 }

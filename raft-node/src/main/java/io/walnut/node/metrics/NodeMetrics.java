@@ -38,6 +38,11 @@ public final class NodeMetrics {
 
     public final Counter quotaRefused = registry.counter("walnut_quota_refused");
 
+    /** Calls and connections that were refused for their credentials, their rights or a limit of the port. */
+    public final Counter refusals = registry.counter("walnut_access_refused");
+
+    public final Counter auditDropped = registry.counter("walnut_audit_dropped");
+
     /** Number of open tail calls. */
     public final LongAdder tails = new LongAdder();
 

@@ -126,7 +126,7 @@ final class GroupStart {
                 options.bindHost().isEmpty()
                         ? new InetSocketAddress(port)
                         : new InetSocketAddress(options.bindHost(), port),
-                interceptors,
+                options.guard(), interceptors,
                 votes);
     }
 

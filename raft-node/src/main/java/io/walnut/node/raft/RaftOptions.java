@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.security.Guard;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.wal.WalObserver;
@@ -29,6 +30,7 @@ import java.util.function.Consumer;
  * @param walObserver receives the events of the WAL
  * @param peerCalls interceptors for the requests of other members, outermost first; for tests
  * @param listenPort the port that this member listens on; 0 means the port in its entry of {@code peers}
+ * @param guard decides who counts as a member
  */
 public record RaftOptions(
         String nodeId,
@@ -43,7 +45,7 @@ public record RaftOptions(
         Snapshots snapshots,
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
-        int listenPort) {
+        int listenPort, Guard guard) {
 
     private static final int KIB = 1024;
     private static final int MIB = 1024 * KIB;
@@ -128,8 +130,7 @@ public record RaftOptions(
                 64L * MIB,
                 new Snapshots(256L * MIB, Duration.ofMinutes(10)),
                 WalObserver.NONE,
-                List.of(),
-                0);
+                List.of(), 0, Guard.plaintext(nodeId));
     }
 
     /** Returns this member's entry in {@link #peers}. */
@@ -179,7 +180,9 @@ public record RaftOptions(
         return with(draft -> draft.listenPort = port);
     }
 
-    private RaftOptions with(Consumer<Draft> change) {
+    public RaftOptions withGuard(Guard newGuard) { return with(draft -> draft.guard = newGuard); }
+
+private RaftOptions with(Consumer<Draft> change) {
         Draft draft = new Draft(this);
         change.accept(draft);
         return new RaftOptions(
@@ -195,7 +198,7 @@ public record RaftOptions(
                 draft.snapshots,
                 draft.walObserver,
                 draft.peerCalls,
-                draft.listenPort);
+                draft.listenPort, draft.guard);
     }
 
     /** A mutable copy of the options that can be changed. */
@@ -208,7 +211,7 @@ public record RaftOptions(
         private Snapshots snapshots;
         private WalObserver walObserver;
         private List<PeerCall.Interceptor> peerCalls;
-        private int listenPort;
+        private int listenPort; private Guard guard;
 
         Draft(RaftOptions from) {
             bindHost = from.bindHost;
@@ -219,7 +222,7 @@ public record RaftOptions(
             snapshots = from.snapshots;
             walObserver = from.walObserver;
             peerCalls = from.peerCalls;
-            listenPort = from.listenPort;
+            listenPort = from.listenPort; guard = from.guard;
         }
     }
 }

@@ -97,7 +97,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     @Override
     public void createLog(CreateLogRequest request, StreamObserver<CreateLogResponse> client) {
         answer(client, () -> {
-            String name = request.getName().isEmpty() ? request.getGuardedName() : request.getName();
+            String name = nameOf(request);
             RequestException.checkName(name);
             var settings = Settings.changes(request.getSettings());
             logs.requireLeader();
@@ -109,7 +109,9 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         });
     }
 
-    @Override
+    static String nameOf(CreateLogRequest request) { return request.getName().isEmpty() ? request.getGuardedName() : request.getName(); }
+
+@Override
     public void describeLog(DescribeLogRequest request, StreamObserver<DescribeLogResponse> client) {
         answer(client, () -> {
             LogInfo log = lookup.find(request.getName(), Command.ANY_LOG, request.getConsistency());
@@ -135,7 +137,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         answer(client, () -> {
             lookup.barrier(request.getConsistency());
             int limit = request.getLimit() <= 0 ? MAX_LISTED : Math.min(MAX_LISTED, request.getLimit());
-            List<LogInfo> found = logs.list(request.getPrefix(), request.getAfter(), limit + 1);
+            List<LogInfo> found = lookup.list(request.getPrefix(), request.getAfter(), limit + 1);
             return ListLogsResponse.newBuilder()
                     .addAllLogs(
                             found.stream().limit(limit).map(Outcomes::protocol).toList())

@@ -1,5 +1,7 @@
 package io.walnut.node.rpc;
 
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Principal;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
@@ -55,7 +57,9 @@ final class Quotas implements ServerInterceptor {
             return next.startCall(call, headers);
         }
         String id = headers.get(HEADER);
-        String client = id != null && ID.matcher(id).matches()
+        // A client that has proved its name cannot escape its quota under another.
+ Principal who = GuardedCall.caller().map(Caller::who).orElse(Principal.ANYONE);
+ String client = !who.equals(Principal.ANYONE) ? who.toString() : id != null && ID.matcher(id).matches()
                 ? id
                 : String.valueOf(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         return Contexts.interceptCall(Context.current().withValue(CLIENT, client), call, headers, next);

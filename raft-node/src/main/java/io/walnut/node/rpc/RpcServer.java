@@ -1,5 +1,9 @@
 package io.walnut.node.rpc;
 
+import java.util.stream.Stream;
+import io.walnut.node.security.Guard;
+import org.jspecify.annotations.Nullable;
+import io.grpc.ServerInterceptors;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
@@ -8,7 +12,6 @@ import io.grpc.ServerCallExecutorSupplier;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
-import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.protobuf.services.HealthStatusManager;
 import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.walnut.client.Walnut;
@@ -26,35 +29,26 @@ import java.util.concurrent.TimeUnit;
 
 /** The client port of a node, with the log and cluster services, health checks and reflection. Thread-safe. */
 public final class RpcServer implements AutoCloseable {
-    /**
-     * Larger than any message of our clients, whatever the limits of this cluster. A batch that exceeds a limit is therefore
-     * refused with an error that names the limit. The transport would end the whole stream, and leave the outcome of everything
-     * in flight unknown.
-     */
-    private static final int MAX_MESSAGE_BYTES = 17 << 20;
+    private static final Duration GOODBYE = Duration.ofMillis(200);
 
-    private static final int FLOW_WINDOW_BYTES = 4 * 1024 * 1024;
+/** Null inside one process. */
+private final @Nullable ClientPort port;
 
-    private final Server server;
+private final Server server;
     private final LogService logService;
     private final HealthStatusManager health = new HealthStatusManager();
     private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
 
-    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, ServerBuilder<?> transport) {
+    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable ClientPort port) { this.port = port;
         Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
         Quotas quotas = new Quotas(config.quota(), metrics);
-        boolean hasSockets = transport instanceof NettyServerBuilder;
+        boolean hasSockets = port != null;
         this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);
-        this.server = transport
-                .directExecutor()
-                .callExecutor(new CallThreads(hasSockets))
-                .addService(logService)
-                .intercept(quotas)
-                .addService(new ClusterService(logs))
-                .addService(health.getHealthService())
-                .addService(ProtoReflectionServiceV1.newInstance())
-                .build();
-        serving(false);
+        ServerBuilder<?> transport = port == null ? InProcessServerBuilder.forName(InProcessServerBuilder.generateName()) : port.builder(new InetSocketAddress(config.bindHost(), config.ports().client()));
+ Stream.of(ServerInterceptors.intercept(logService, quotas), new ClusterService(logs).bindService(), health.getHealthService().bindService(), ProtoReflectionServiceV1.newInstance().bindService())
+   .forEach(service -> transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
+ this.server = transport.directExecutor().callExecutor(new CallThreads(hasSockets)).build();
+serving(false);
     }
 
     /** Streams of appends never block, and stay in the thread of their socket. Other calls get a virtual thread. */
@@ -79,21 +73,19 @@ public final class RpcServer implements AutoCloseable {
      *
      * @throws IOException if the port cannot be bound; the message names it
      */
-    public static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
-        ServerBuilder<?> port = NettyServerBuilder.forAddress(
-                        new InetSocketAddress(config.bindHost(), config.ports().client()))
-                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
-                .flowControlWindow(FLOW_WINDOW_BYTES)
-                .permitKeepAliveTime(5, TimeUnit.SECONDS)
-                .permitKeepAliveWithoutCalls(true)
-                .keepAliveTime(30, TimeUnit.SECONDS);
-        return started(new RpcServer(config, logs, metrics, port));
-    }
+    public static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard) throws IOException {
+ // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
+ return start(config, logs, metrics, guard, Runtime.getRuntime().maxMemory() / 2);
+ }
 
-    /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
+ static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, long callBytes) throws IOException {
+ return started(new RpcServer(config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics)));
+ }
+
+/** Starts a server without a port, which only {@link #inProcessClient} can reach. */
     public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
         return started(new RpcServer(
-                config, logs, metrics, InProcessServerBuilder.forName(InProcessServerBuilder.generateName())));
+                config, logs, metrics, Guard.plaintext(config.nodeId()), null));
     }
 
     /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */
@@ -139,6 +131,10 @@ public final class RpcServer implements AutoCloseable {
     public void close() {
         logService.close();
         server.shutdownNow();
-        handlers.shutdown();
+        if (port != null) {
+ try { server.awaitTermination(GOODBYE.toMillis(), TimeUnit.MILLISECONDS); } catch (InterruptedException e) { Thread.currentThread().interrupt(); }
+ port.close();
+ }
+ handlers.shutdown();
     }
 }

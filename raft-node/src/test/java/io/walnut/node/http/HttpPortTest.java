@@ -1,5 +1,6 @@
 package io.walnut.node.http;
 
+import io.walnut.node.security.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.metrics.NodeMetrics;
@@ -21,9 +22,9 @@ class HttpPortTest {
     private final HttpPort port;
 
     HttpPortTest() throws Exception {
-        port = HttpPort.start(
+        port = new HttpPort(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                () -> health,
+                Guard.plaintext("n1"), () -> health,
                 metrics.registry(),
                 Map.of("version", "1.2.3"));
     }

@@ -1,5 +1,6 @@
 package io.walnut.node.rpc;
 
+import io.walnut.node.security.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -78,7 +79,7 @@ class RpcServerTest {
                         "append.timeout", appendTimeout,
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
-        server = RpcServer.start(config, logs, metrics);
+        server = RpcServer.start(config, logs, metrics, Guard.plaintext("n1"));
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .build();

@@ -1,7 +1,10 @@
 package io.walnut.node.raft.transport;
 
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.transport.wire.Warnings;
+import io.walnut.node.door.Warnings;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -10,7 +13,7 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
-/** Refuses and logs the requests of nodes of another cluster. The usual reason is a mistake in the configuration. */
+/** Refuses and logs the requests of nodes of another cluster, usually a mistake in the configuration, and those with a false sender. */
 public final class OtherClusters implements PeerCall.Interceptor {
     private final String nodeId;
     private final RaftGroupId groupId;
@@ -26,14 +29,23 @@ public final class OtherClusters implements PeerCall.Interceptor {
         RaftRpcRequestProto header = switch (call.request()) {
             case AppendEntriesRequestProto entries -> entries.getServerRequest();
             case RequestVoteRequestProto vote -> vote.getServerRequest();
-            default -> null; // follows one of the above, and Ratis refuses it
-        };
+            case InstallSnapshotRequestProto part -> part.getServerRequest();
+ case StartLeaderElectionRequestProto start -> start.getServerRequest();
+ case ReadIndexRequestProto read -> read.getServerRequest();
+ default -> null; // not a request, and refused later
+ };
+ if (header != null && !header.getRequestorId().toStringUtf8().equals(call.from())) {
+   return refuse(call, "speaks in the name of another node");
+ }
         if (header == null || header.getRaftGroupId().getId().equals(groupId.toByteString())) {
             return next.handle(call);
         }
-        String reason = "node=" + nodeId + ": refused a request of node " + call.from()
-                + ", which belongs to another cluster; if it should be a member of this one, set the same cluster.id on both";
-        warnings.warn(reason);
+        return refuse(call, "belongs to another cluster; if it should be a member of this one, set the same cluster.id on both");
+ }
+
+ private CompletableFuture<MessageLite> refuse(PeerCall call, String why) {
+ String reason = "node=" + nodeId + ": refused a request of node " + call.from() + ", which " + why;
+warnings.warn(reason);
         return CompletableFuture.failedFuture(new IOException(reason));
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.door.Door;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.Loop;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -58,7 +59,7 @@ final class PeerTransport implements RaftServerRpc {
 
     private final RaftServer server;
     private final WalnutRpc.Setup setup;
-    private final Duration timeout;
+    private final Door door; private final Duration timeout;
     /** At most one task for each link, and one for {@link LeaderLoss}. */
     private final ExecutorService blocking;
 
@@ -70,7 +71,7 @@ final class PeerTransport implements RaftServerRpc {
 
     PeerTransport(RaftServer server, WalnutRpc.Setup setup) {
         this.server = server;
-        this.setup = setup;
+        this.setup = setup; this.door = PeerPort.door(setup.guard());
         this.timeout = Duration.ofMillis(
                 RaftServerConfigKeys.Rpc.requestTimeout(server.getProperties()).toLong(TimeUnit.MILLISECONDS));
         this.control = new Loop("peer-control");
@@ -89,7 +90,7 @@ final class PeerTransport implements RaftServerRpc {
         }
         port = new PeerPort(
                 server.getId().toString(),
-                setup.address(),
+                door, setup.address(),
                 control,
                 storing,
                 handler,
@@ -110,7 +111,7 @@ final class PeerTransport implements RaftServerRpc {
 
     private PeerLink newLink(Route route) {
         return new PeerLink(
-                route.lane == Lane.DATA ? sending : control,
+                route.lane == Lane.DATA ? sending : control, door,
                 blocking,
                 route.lane,
                 server.getId().toString(),

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.security.Guard;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -28,8 +29,7 @@ public final class WalnutRpc implements RpcType {
      * @param votes applied to each vote that this member receives
      */
     public record Setup(
-            InetSocketAddress address,
-            List<PeerCall.Interceptor> interceptors,
+            InetSocketAddress address, Guard guard, List<PeerCall.Interceptor> interceptors,
             UnaryOperator<RequestVoteReplyProto> votes) {
         /** Returns the parameters for Ratis's server. */
         public Parameters parameters() {

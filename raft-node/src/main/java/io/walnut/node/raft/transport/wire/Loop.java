@@ -1,12 +1,8 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.walnut.node.door.PortThreads;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoop;
-import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
-import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
-import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -25,12 +21,8 @@ public final class Loop implements Executor, AutoCloseable {
     private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
 
     public Loop(String name) {
-        events = new MultiThreadIoEventLoopGroup(
-                        1,
-                        new DefaultThreadFactory(name, true),
-                        Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory())
-                .next();
-    }
+        events = new PortThreads(name, 1).group().next();
+}
 
     /** Has a socket closed with this loop. */
     void own(Channel socket) {

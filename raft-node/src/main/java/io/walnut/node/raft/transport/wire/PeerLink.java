@@ -1,5 +1,8 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.walnut.node.door.Visitor;
+import io.walnut.node.door.Door;
+import io.walnut.node.door.Warnings;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
@@ -37,7 +40,7 @@ public final class PeerLink {
 
     private static final Duration CHECK_EVERY = Duration.ofMillis(500);
 
-    private final Loop loop;
+    private final Loop loop; private final Door door;
     private final Executor resolver;
     private final Greeting greeting;
     private final Supplier<InetSocketAddress> address;
@@ -58,8 +61,8 @@ public final class PeerLink {
 
     /** @param address called in {@code resolver} for each connection, one call at a time; may block */
     public PeerLink(
-            Loop loop, Executor resolver, Lane lane, String from, String to, Supplier<InetSocketAddress> address) {
-        this.loop = loop;
+            Loop loop, Door door, Executor resolver, Lane lane, String from, String to, Supplier<InetSocketAddress> address) {
+        this.loop = loop; this.door = door;
         this.resolver = resolver;
         this.greeting = new Greeting(lane, from, to);
         this.address = address;
@@ -98,7 +101,7 @@ public final class PeerLink {
         /** Requests that wait for the answer to the greeting. */
         private final Queue<Frame> unsent = new ArrayDeque<>();
 
-        private @Nullable Channel channel;
+        private @Nullable Channel channel; private @Nullable Visitor other;
         private boolean accepted;
         private boolean ended;
         private boolean checking;
@@ -120,7 +123,7 @@ public final class PeerLink {
             }
             ChannelFuture connecting;
             try {
-                connecting = Sockets.connect(loop, resolved, this);
+                connecting = Sockets.connect(loop, resolved, socket -> { other = door.leave(socket, resolved); return this; });
             } catch (RuntimeException | Error e) {
                 end(e);
                 return;
@@ -161,7 +164,7 @@ public final class PeerLink {
             if (!accepted) {
                 if (!Greeting.ACCEPTED.equals(text)) {
                     throw new ProtocolException("refused: " + text);
-                }
+                } Objects.requireNonNull(other).admitMember(greeting.to());
                 accepted = true;
                 for (Frame request = unsent.poll(); request != null; request = unsent.poll()) {
                     request.sendTo(context.channel());

@@ -1,5 +1,9 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.walnut.node.door.Visitor;
+import io.walnut.node.door.Door;
+import io.walnut.node.security.Guard;
+import io.walnut.node.door.Warnings;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
@@ -7,7 +11,6 @@ import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
@@ -29,12 +32,12 @@ import org.jspecify.annotations.Nullable;
  * wait for the disk. Each member has a thread for its requests on {@link Lane#CONTROL}, so that this loop never waits.
  */
 public final class PeerPort implements AutoCloseable {
-    /** The limit for connections that have greeted. Also for those that have not, of which the oldest makes room. */
+    /** The limit for connections that have greeted. */
     static final int MAX_CONNECTIONS = 64;
 
-    private static final Duration GREETING_TIME = Duration.ofSeconds(5);
+    
 
-    private final String self;
+    private final String self; private final Door door;
     private final Loop control;
     private final Loop data;
     private final PeerCall.Handler handler;
@@ -44,7 +47,7 @@ public final class PeerPort implements AutoCloseable {
     private final Channel listener;
 
     // Owned by the control loop.
-    private final Queue<Connection> strangers = new ArrayDeque<>();
+    
     /** They outlive connections, because a disk that hangs would otherwise keep one thread for each. */
     private final Map<Greeting, ThreadPoolExecutor> threads = new HashMap<>();
 
@@ -56,19 +59,18 @@ public final class PeerPort implements AutoCloseable {
      * @param onDisconnected called in a loop with the id of a member whose connection has ended
      */
     public PeerPort(
-            String self,
-            InetSocketAddress address,
+            String self, Door door, InetSocketAddress address,
             Loop control,
             Loop data,
             PeerCall.Handler handler,
             Consumer<String> onDisconnected)
             throws IOException {
-        this.self = self;
+        this.self = self; this.door = door;
         this.control = control;
         this.data = data;
         this.handler = handler;
         this.onDisconnected = onDisconnected;
-        ChannelFuture bound = Sockets.listen(control, address, this::accept).awaitUninterruptibly();
+        ChannelFuture bound = Sockets.listen(control, address, channel -> new Connection(channel, ++connections)).awaitUninterruptibly();
         if (!bound.isSuccess()) {
             throw new IOException(
                     "cannot open the peer port at " + address + ": "
@@ -82,22 +84,10 @@ public final class PeerPort implements AutoCloseable {
         return (InetSocketAddress) listener.localAddress();
     }
 
-    private Connection accept(Channel channel) {
-        if (strangers.size() >= MAX_CONNECTIONS) {
-            strangers.remove().close();
-        }
-        Connection connection = new Connection(channel, ++connections);
-        strangers.add(connection);
-        long number = connections; // the timer must not keep a closed connection in memory
-        control.after(GREETING_TIME, () -> {
-            while (!strangers.isEmpty() && strangers.element().number <= number) {
-                strangers.remove().close();
-            }
-        });
-        return connection;
-    }
+    /** Returns the door for this port and for the links to other members. */
+ public static Door door(Guard guard) { return new Door(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS); }
 
-    private Executor threadOf(Greeting member) {
+private Executor threadOf(Greeting member) {
         threads.entrySet()
                 .removeIf(old ->
                         !members.containsKey(old.getKey()) && old.getValue().getActiveCount() == 0);
@@ -125,7 +115,7 @@ public final class PeerPort implements AutoCloseable {
     /** Owned by the loop of its channel. */
     private final class Connection extends SimpleChannelInboundHandler<Frame> {
         private final Channel channel;
-        private final long number;
+        private final long number; private final Visitor visitor;
         private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
         private @Nullable Greeting greeting;
         private @Nullable Executor thread;
@@ -133,7 +123,7 @@ public final class PeerPort implements AutoCloseable {
 
         Connection(Channel channel, long number) {
             this.channel = channel;
-            this.number = number;
+            this.number = number; this.visitor = door.enter(channel);
         }
 
         @Override
@@ -150,7 +140,7 @@ public final class PeerPort implements AutoCloseable {
         }
 
         private void greeted(Greeting said) throws ProtocolException {
-            Connection earlier = members.get(said);
+            visitor.admitMember(said.from()); Connection earlier = members.get(said);
             if (earlier == null && members.size() >= MAX_CONNECTIONS) {
                 throw new ProtocolException(
                         "node " + self + " already has " + MAX_CONNECTIONS + " connections of other nodes");
@@ -159,7 +149,7 @@ public final class PeerPort implements AutoCloseable {
                 close(); // the disk holds the data loop, and connections must not pile up in front of it
                 return;
             }
-            strangers.remove(this);
+            
             greeting = said;
             members.put(said, this);
             var _ = channel.closeFuture().addListener(_ -> closed(said));
@@ -241,9 +231,7 @@ public final class PeerPort implements AutoCloseable {
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             if (cause instanceof ProtocolException || !(cause instanceof IOException)) {
-                String from =
-                        channel.remoteAddress() instanceof InetSocketAddress address ? address.getHostString() : "?";
-                warnings.warn("node=" + self + ": closed a connection from " + from + " to the peer port: "
+                warnings.warn("node=" + self + ": closed a connection from " + visitor.address() + " to the peer port: "
                         + cause.getMessage());
                 if (greeting == null) {
                     refusal(0, cause).sendTo(channel);

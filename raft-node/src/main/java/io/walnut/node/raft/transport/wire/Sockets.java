@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.walnut.node.door.PortThreads;
 import io.grpc.netty.shaded.io.netty.bootstrap.Bootstrap;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
@@ -11,10 +12,8 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollServerSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
 import java.net.InetSocketAddress;
 import java.util.function.Function;
@@ -37,13 +36,13 @@ final class Sockets {
 
     private Sockets() {}
 
-    static ChannelFuture connect(Loop loop, InetSocketAddress address, SimpleChannelInboundHandler<Frame> frames) {
+    static ChannelFuture connect(Loop loop, InetSocketAddress address, Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
         return new Bootstrap()
                 .group(loop.events)
                 .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
                 .disableResolver()
-                .handler(initializer(loop, _ -> frames))
+                .handler(initializer(loop, frames))
                 .connect(address);
     }
 
@@ -51,13 +50,13 @@ final class Sockets {
             Loop loop, InetSocketAddress address, Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
         return new ServerBootstrap()
                 .group(loop.events)
-                .channel(Epoll.isAvailable() ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
+                .channelFactory(PortThreads::newListener)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .childHandler(initializer(loop, frames))
                 .bind(address);
     }
 
-    /** Both ends build their pipeline here. A handler for TLS belongs in front of the decoder. */
+    /** Both ends build their pipeline here. {@code frames} may put handlers in front of the decoder. */
     private static ChannelInitializer<Channel> initializer(
             Loop loop, Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
         return new ChannelInitializer<>() {

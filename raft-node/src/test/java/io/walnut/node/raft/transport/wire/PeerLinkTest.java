@@ -1,5 +1,7 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.walnut.node.door.Door;
+import io.walnut.node.security.Guard;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -38,7 +40,7 @@ class PeerLinkTest {
     private static final Duration LIMIT = Duration.ofSeconds(30);
     private static final AppendEntriesRequestProto REQUEST = FrameTest.entries(new byte[10]);
 
-    private final Loop control = new Loop("control");
+    private final Door door = PeerPort.door(Guard.plaintext("n2")); private final Loop control = new Loop("control");
     private final Loop data = new Loop("data");
     private final Loop caller = new Loop("caller");
     private final BlockingQueue<CompletableFuture<MessageLite>> held = new LinkedBlockingQueue<>();
@@ -49,8 +51,7 @@ class PeerLinkTest {
     @BeforeEach
     void open() throws IOException {
         port = new PeerPort(
-                "n2",
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                "n2", door, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 control,
                 data,
                 call -> handler.handle(call),
@@ -63,7 +64,7 @@ class PeerLinkTest {
     }
 
     private PeerLink link(Lane lane) {
-        return new PeerLink(caller, Runnable::run, lane, "n1", "n2", () -> port.address());
+        return new PeerLink(caller, door, Runnable::run, lane, "n1", "n2", () -> port.address());
     }
 
     private static CompletableFuture<MessageLite> call(PeerLink link) {
@@ -177,7 +178,7 @@ class PeerLinkTest {
     @Test
     void theFirstCallAfterManyFailuresReachesAMemberAtItsNewAddress() throws Exception {
         AtomicReference<InetSocketAddress> address = new AtomicReference<>();
-        PeerLink link = new PeerLink(caller, Runnable::run, Lane.CONTROL, "n1", "n2", address::get);
+        PeerLink link = new PeerLink(caller, door, Runnable::run, Lane.CONTROL, "n1", "n2", address::get);
         try (Socket notListening = new Socket()) {
             notListening.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             address.set((InetSocketAddress) notListening.getLocalSocketAddress());
@@ -212,7 +213,7 @@ class PeerLinkTest {
 
     @Test
     void anotherNodeAtTheAddressRefuses() {
-        assertThat(call(new PeerLink(caller, Runnable::run, Lane.DATA, "n1", "n3", port::address)))
+        assertThat(call(new PeerLink(caller, door, Runnable::run, Lane.DATA, "n1", "n3", port::address)))
                 .failsWithin(LIMIT)
                 .withThrowableThat()
                 .withMessageContaining("expected node n3 at the address of node n2");
@@ -231,7 +232,7 @@ class PeerLinkTest {
     void connectionsThatSayNothingKeepNoMemberOut() throws IOException {
         List<Socket> silent = new ArrayList<>();
         try {
-            for (int i = 0; i < PeerPort.MAX_CONNECTIONS; i++) {
+            for (int i = 0; i < Door.MOST_STRANGERS; i++) {
                 silent.add(socket());
             }
             assertThat(call(link(Lane.CONTROL))).succeedsWithin(LIMIT);
@@ -246,7 +247,7 @@ class PeerLinkTest {
     @Test
     @EnabledOnOs(OS.LINUX)
     void theSystemLimitsSilence() throws Exception {
-        var config = Sockets.connect(caller, port.address(), new SimpleChannelInboundHandler<Frame>() {
+        var config = Sockets.connect(caller, port.address(), _ -> new SimpleChannelInboundHandler<Frame>() {
                     @Override
                     protected void channelRead0(ChannelHandlerContext context, Frame frame) {}
                 })

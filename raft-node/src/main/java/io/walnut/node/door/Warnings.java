@@ -1,4 +1,4 @@
-package io.walnut.node.raft.transport.wire;
+package io.walnut.node.door;
 
 import java.util.HashSet;
 import java.util.Set;

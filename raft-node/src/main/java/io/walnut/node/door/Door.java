@@ -1,0 +1,133 @@
+package io.walnut.node.door;
+
+import io.walnut.node.logs.Quota;
+import java.net.InetSocketAddress;
+import java.util.concurrent.TimeUnit;
+import java.time.Duration;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.walnut.node.security.Guard;
+
+
+/**
+ * The connections of one port. Each begins as a stranger, with little time and memory, until the port's protocol admits it.
+ * Thread-safe.
+ */
+public final class Door implements AutoCloseable {
+    public static final int MOST_STRANGERS = 1024;
+    private static final Duration STRANGER_TIME = Duration.ofSeconds(10);
+    /** Refusals and handshakes that lead nowhere. Whoever causes more is slowed down. */
+    private static final int MISSES_PER_SECOND = 100;
+
+    private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** Short, because others may share the address. */
+    private static final long LONGEST_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    final Guard guard;
+    /** How refusals name a connection. */
+    final String what;
+
+    final Warnings warnings = new Warnings(Door.class);
+private final @Nullable TlsContexts tls;
+    private final int limit;
+    private final Set<Visitor> open = ConcurrentHashMap.newKeySet();
+
+    // Guarded by this.
+    private final Crowd<Visitor> strangers = new Crowd<>(MOST_STRANGERS);
+    private final Crowd<Visitor> admitted;
+    private final Quota misses = new Quota(System::nanoTime);
+
+    /**
+     * @param port the name of the port, for messages
+     * @param protocol its name in the handshake (ALPN)
+     * @param limit for admitted connections
+     */
+    public Door(Guard guard, String port, String protocol, int limit) {
+        this.guard = guard;
+        this.what = "a connection (" + port + " port)";
+        this.limit = limit;
+        this.admitted = new Crowd<>(limit);
+        this.tls = guard.usesTls() ? new TlsContexts(guard, protocol) : null;
+        guard.afterEachLook(() -> open.forEach(Visitor::checkAgain));
+    }
+
+    /** Takes a connection that the port has accepted, in its thread, and puts handlers in front of all others. */
+    public Visitor enter(Channel channel) {
+        Visitor visitor = visitor(channel, (InetSocketAddress) channel.remoteAddress());
+        if (tls != null) {
+            channel.pipeline().addFirst(new Handshake(visitor, () -> tls.server(channel.alloc())));
+        }
+        channel.pipeline().addFirst(visitor.valve);
+        Visitor oldest;
+        long delay;
+        synchronized (this) {
+            oldest = strangers.add(visitor.address(), visitor);
+            delay = misses.waitNanos(visitor.address(), MISSES_PER_SECOND);
+        }
+        visitor.valve.pause(Math.min(delay, LONGEST_DELAY_NANOS));
+        if (oldest != null) {
+            oldest.expel("more than " + MOST_STRANGERS + " connections have not said who they are");
+        }
+        var timeout = channel.eventLoop().schedule(visitor::closeIfStranger, STRANGER_TIME.toMillis(), TimeUnit.MILLISECONDS);
+        var _ = channel.closeFuture().addListener(_ -> {
+            timeout.cancel(false);
+            left(visitor);
+        });
+        return visitor;
+    }
+
+    /** Takes a connection that this node is opening to the same port of another. */
+    public Visitor leave(Channel channel, InetSocketAddress to) {
+        Visitor visitor = visitor(channel, to);
+        if (tls != null) {
+            channel.pipeline().addFirst(tls.client(channel.alloc()), new Handshake(visitor, null));
+        }
+        channel.pipeline().addFirst(visitor.valve);
+        return visitor;
+    }
+
+    private Visitor visitor(Channel channel, @Nullable InetSocketAddress other) {
+        Visitor visitor = new Visitor(this, channel, other == null ? "" : other.getHostString());
+        open.add(visitor);
+        var _ = channel.closeFuture().addListener(_ -> open.remove(visitor));
+        return visitor;
+    }
+
+    void admit(Visitor visitor, String owner) {
+        Visitor oldest;
+        synchronized (this) {
+            oldest = strangers.remove(visitor) ? admitted.add(owner, visitor) : null;
+        }
+        if (oldest != null) {
+            oldest.expel("the port has more than " + limit + " connections (limits.connections), and this client has the most");
+        }
+    }
+
+    /** Counts a refusal, and returns for how many nanoseconds its connection should not be read. */
+    synchronized long missed(String owner) {
+        long wait = misses.waitNanos(owner, MISSES_PER_SECOND);
+        if (wait < LONGEST_PAUSE_NANOS) {
+            misses.spend(owner, MISSES_PER_SECOND, 1);
+        }
+        return wait;
+    }
+
+    private synchronized void left(Visitor visitor) {
+        admitted.remove(visitor);
+        if (strangers.remove(visitor) && tls != null) {
+            long _ = missed(visitor.address());
+        }
+    }
+
+    public int connections() {
+        return open.size();
+    }
+
+    /** Closes the connections. */
+    @Override
+    public void close() {
+        open.forEach(Visitor::close);
+    }
+}

@@ -1,0 +1,142 @@
+package io.walnut.node.door;
+
+import java.util.List;
+import java.util.Objects;
+import java.net.ProtocolException;
+import org.jspecify.annotations.Nullable;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import java.security.cert.X509Certificate;
+import io.walnut.node.security.Principal;
+import io.walnut.node.security.Guard;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.RefusedException;
+
+
+/** One connection, and what its other end has proved. With TLS, it is refused until a handshake says otherwise. Thread-safe. */
+public final class Visitor {
+    final Valve valve;
+    private final Door door;
+    private final Channel channel;
+    private final String address;
+
+    private volatile @Nullable RefusedException refusal;
+    private volatile Guard.@Nullable Proof proof;
+    /** Null while it is a stranger. */
+    private volatile @Nullable String owner;
+
+    private volatile @Nullable String member;
+
+    Visitor(Door door, Channel channel, String address) {
+        this.door = door;
+        this.channel = channel;
+        this.address = address;
+        this.valve = new Valve(channel, this);
+        this.refusal = door.guard.usesTls() ? new RefusedException("found plaintext, expected TLS 1.3; connect with TLS and the cluster's CA certificate") : null;
+    }
+
+    /** Returns the IP address of the other end. */
+    public String address() {
+        return address;
+    }
+
+    /** Called when the handshake has proved that the other end has the key of the first certificate, if there is any. */
+    void showed(List<X509Certificate> chain) {
+        try {
+            proof = chain.isEmpty() ? null : door.guard.verify(chain);
+            refusal = null;
+        } catch (RefusedException e) {
+            refusal = e;
+        }
+    }
+
+    private Principal certified() throws RefusedException {
+        RefusedException refused = refusal;
+        if (refused != null) {
+            throw refused;
+        }
+        Guard.Proof shown = proof;
+        return shown == null ? Principal.ANYONE : shown.who();
+    }
+
+    /** Returns who makes a call on this connection, given the call's authorization header. */
+    public Caller identify(@Nullable String authorization) throws RefusedException {
+        return door.guard.identify(certified(), authorization);
+    }
+
+    /** Lifts the limits for strangers. */
+    public void admit(Principal who) {
+        if (owner == null) {
+            String name = who.equals(Principal.ANYONE) ? address : who.toString();
+            owner = name;
+            door.admit(this, name);
+            valve.pause(0);
+        }
+    }
+
+    /** Admits the other end if it is the member with this id. */
+    public void admitMember(String id) throws ProtocolException {
+        try {
+            door.guard.requireMember(certified(), id);
+            member = id;
+            admit(certified());
+        } catch (RefusedException e) {
+            throw new ProtocolException(refused(e));
+        }
+    }
+
+    /** Records that a call was refused, slows the connection down if that happens often, and returns the message for the caller. */
+    public String refused(String call, RefusedException reason) {
+        valve.pause(door.missed(Objects.requireNonNullElse(owner, address)));
+        return door.guard.refused(address, call, reason);
+    }
+
+    String refused(RefusedException reason) {
+        return door.guard.refused(address, door.what, reason);
+    }
+
+    /** Closes the connection if its certificate no longer counts. The other end connects again, perhaps with a new one. */
+    void checkAgain() {
+        Guard.Proof shown = proof;
+        String id = member;
+        try {
+            if (shown != null) {
+                shown.check();
+                if (id != null) {
+                    door.guard.requireMember(shown.who(), id);
+                }
+            }
+        } catch (RefusedException e) {
+            expel(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Closes the connection, and records why. */
+    public void expel(String reason) {
+        String message = refused(new RefusedException(reason));
+        if (!isStranger()) {
+            door.warnings.warn(message + "; the connection was that of " + owner);
+        }
+        close();
+    }
+
+    public boolean isStranger() {
+        return owner == null;
+    }
+
+    void closeIfStranger() {
+        if (isStranger()) {
+            close();
+        }
+    }
+
+    /** Goes past the handlers, which would wait for open calls. */
+    void close() {
+        valve.inThread(() -> {
+            ChannelHandlerContext first = channel.pipeline().context(valve);
+            if (first != null) {
+                var _ = first.close();
+            }
+        });
+    }
+}

@@ -1,0 +1,193 @@
+package io.walnut.node.rpc;
+
+import java.util.concurrent.atomic.AtomicLong;
+import io.walnut.node.door.Visitor;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Objects;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import java.util.concurrent.atomic.AtomicBoolean;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.walnut.node.security.RefusedException;
+
+import io.grpc.Attributes;
+import io.grpc.Context;
+import io.grpc.ServerCall;
+import io.grpc.ServerStreamTracer;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
+import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Exception;
+import io.walnut.protocol.v1.ErrorCode;
+
+
+/**
+ * Counts the calls of one connection, and the memory that they hold: requests that are incomplete or wait, and answers that the client
+ * does not read. Flow control limits that for each call, but not for their sum.
+ */
+final class ClientConnection extends ChannelInboundHandlerAdapter {
+    static final Attributes.Key<ClientConnection> KEY = Attributes.Key.create("connection");
+
+    private static final Context.Key<Call> CALL = Context.key("call");
+    private static final int BYTES_PER_CALL = 4 << 10;
+    /** The connection is weighed whenever it may have grown by this much, and a little more for each call. */
+    private static final int WEIGH_EVERY_BYTES = 32 << 10;
+
+    private static final int WEIGH_EVERY_BYTES_PER_CALL = 1 << 10;
+
+    final Visitor visitor;
+    private final Channel channel;
+    private final ClientPort port;
+    private final Set<Call> calls = ConcurrentHashMap.newKeySet();
+    private final AtomicLong unweighed = new AtomicLong();
+    private final AtomicBoolean weighing = new AtomicBoolean();
+    /** Written by the channel's thread. */
+    private volatile long weight;
+
+    ClientConnection(Visitor visitor, Channel channel, ClientPort port) {
+        this.visitor = visitor;
+        this.channel = channel;
+        this.port = port;
+    }
+
+    static ClientConnection of(ServerCall<?, ?> call) {
+        return Objects.requireNonNull(call.getAttributes().get(KEY));
+    }
+
+    /** Counts the current call until it ends. */
+    void begin(ServerCall<?, ?> call) throws RequestException {
+        int limit = visitor.isStranger() ? ClientPort.STRANGER_CALLS : port.mostCalls;
+        if (calls.size() >= limit) {
+            throw RequestException.of(ErrorCode.ERROR_CODE_OVERLOADED, visitor.refused(GuardedCall.nameOf(call), new RefusedException("the connection has " + limit + " open calls (limits.connection-calls); end some, or open another connection")));
+        }
+        CALL.get().join(this, call);
+        grew(BYTES_PER_CALL);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object bytes) {
+        grew(((ByteBuf) bytes).readableBytes());
+        context.fireChannelRead(bytes);
+    }
+
+    private void grew(long bytes) {
+        if (unweighed.addAndGet(bytes) > WEIGH_EVERY_BYTES + (long) WEIGH_EVERY_BYTES_PER_CALL * calls.size()) {
+            weighSoon();
+        }
+    }
+
+    long weight() {
+        return weight;
+    }
+
+    void weighSoon() {
+        if (weighing.compareAndSet(false, true)) {
+            try {
+                channel.eventLoop().execute(this::weigh);
+            } catch (RejectedExecutionException e) {
+                // The port is closed.
+            }
+        }
+    }
+
+    private void weigh() {
+        weighing.set(false);
+        unweighed.set(0);
+        long before = weight;
+        weight = channel.isOpen() ? unread() + calls.stream().mapToLong(Call::weight).sum() : 0;
+        port.weighed(this, weight - before);
+    }
+
+    /** Returns the bytes that have arrived and that no call has asked for. */
+    private long unread() {
+        Http2ConnectionHandler http = channel.pipeline().get(Http2ConnectionHandler.class);
+        long[] bytes = {0};
+        try {
+            if (http != null) {
+                http.connection().forEachActiveStream(stream -> {
+                    bytes[0] += http.decoder().flowController().unconsumedBytes(stream);
+                    return true;
+                });
+            }
+        } catch (Http2Exception e) {
+            throw new AssertionError("only the visitor could throw it", e);
+        }
+        return bytes[0];
+    }
+
+    /** gRPC tells it of the bytes of one call. */
+    static final class Call extends ServerStreamTracer {
+        // Guarded by this.
+        private @Nullable ClientConnection connection;
+        private @Nullable ServerCall<?, ?> call;
+        private boolean closed;
+        private long received;
+        private long inflated;
+        private long lastSent;
+
+        @Override
+        public Context filterContext(Context context) {
+            return context.withValue(CALL, this);
+        }
+
+        private synchronized void join(ClientConnection owner, ServerCall<?, ?> begun) {
+            if (!closed) {
+                connection = owner;
+                call = begun;
+                owner.calls.add(this);
+            }
+        }
+
+        private synchronized long weight() {
+            return BYTES_PER_CALL + Math.max(received, inflated) + (call == null || call.isReady() ? 0 : lastSent);
+        }
+
+        @Override
+        public synchronized void inboundWireSize(long bytes) {
+            received += bytes;
+        }
+
+        @Override
+        public synchronized void inboundUncompressedSize(long bytes) {
+            if (keepsRequest()) {
+                inflated += bytes;
+                grew(bytes);
+            }
+        }
+
+        @Override
+        public synchronized void inboundMessageRead(int number, long wireBytes, long bytes) {
+            if (!keepsRequest()) {
+                received = 0; // from here on, limits.in-flight-size counts it
+            }
+        }
+
+        private boolean keepsRequest() {
+            return call == null || call.getMethodDescriptor().getType().clientSendsOneMessage();
+        }
+
+        @Override
+        public synchronized void outboundMessageSent(int number, long wireBytes, long bytes) {
+            lastSent = wireBytes;
+            grew(wireBytes);
+        }
+
+        @Override
+        public synchronized void streamClosed(Status status) {
+            closed = true;
+            if (connection != null) {
+                connection.calls.remove(this);
+                grew(Math.max(received, lastSent)); // so that an old weight does not stand for long
+            }
+        }
+
+        private void grew(long bytes) {
+            if (connection != null) {
+                connection.grew(bytes);
+            }
+        }
+    }
+}

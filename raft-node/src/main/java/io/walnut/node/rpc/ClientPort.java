@@ -1,0 +1,154 @@
+package io.walnut.node.rpc;
+
+import java.net.InetSocketAddress;
+import java.util.concurrent.TimeUnit;
+import io.walnut.node.door.PortThreads;
+import java.util.Map;
+import io.walnut.node.door.Door;
+import java.util.concurrent.atomic.AtomicLong;
+import java.net.SocketAddress;
+import java.util.Arrays;
+import io.walnut.node.metrics.NodeMetrics;
+import java.util.Comparator;
+import io.walnut.node.config.SecurityConfig;
+import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Objects;
+import io.walnut.node.security.Right;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.walnut.node.security.Guard;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.RefusedException;
+
+import io.grpc.Attributes;
+import io.grpc.Grpc;
+import io.grpc.Metadata;
+import io.grpc.ServerStreamTracer;
+import io.grpc.ServerTransportFilter;
+
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+
+
+/** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link Door} does the TLS. Thread-safe. */
+final class ClientPort extends ServerTransportFilter implements AutoCloseable {
+    /** Open health checks of a connection without credentials. */
+    static final int STRANGER_CALLS = 16;
+
+    /**
+     * Larger than any message of our clients, whatever the limits of this cluster. A batch that exceeds a limit is therefore
+     * refused with an error that names the limit. The transport would end the whole stream, and leave the outcome of everything
+     * in flight unknown.
+     */
+    private static final int MAX_MESSAGE_BYTES = 17 << 20;
+
+    private static final int MAX_HEADER_BYTES = 16 << 10;
+    private static final int FLOW_WINDOW_BYTES = 4 << 20;
+
+    final int mostCalls;
+    private final long mostBytes;
+    private final Door door;
+    private final PortThreads threads;
+    /** By remote and local address, which is all that gRPC tells of a socket. */
+    private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
+
+    private final AtomicLong weight = new AtomicLong();
+
+    /** @param mostBytes the memory that the calls of all connections may hold */
+    ClientPort(SecurityConfig limits, long mostBytes, Guard guard, NodeMetrics metrics) {
+        this.mostCalls = limits.connectionCalls();
+        this.mostBytes = mostBytes;
+        this.door = new Door(guard, "client", "h2", limits.connections());
+        this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
+        metrics.gauge("walnut_connections_open", door::connections);
+    }
+
+    NettyServerBuilder builder(InetSocketAddress address) {
+        return NettyServerBuilder.forAddress(address)
+                .bossEventLoopGroup(threads.group())
+                .workerEventLoopGroup(threads.group())
+                .channelFactory(this::listener)
+                .addTransportFilter(this)
+                .addStreamTracerFactory(new ServerStreamTracer.Factory() {
+                    @Override
+                    public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
+                        return new ClientConnection.Call();
+                    }
+                })
+                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
+                .maxInboundMetadataSize(MAX_HEADER_BYTES)
+                .maxConcurrentCallsPerConnection(2 * mostCalls) // clients would wait silently at this limit, so ours comes first
+                .maxRstFramesPerWindow(Math.max(50_000, 2 * mostCalls), 10)
+                .flowControlWindow(FLOW_WINDOW_BYTES)
+                .permitKeepAliveTime(5, TimeUnit.SECONDS)
+                .permitKeepAliveWithoutCalls(true)
+                .keepAliveTime(30, TimeUnit.SECONDS);
+    }
+
+    /** Returns a listening socket whose connections pass the door before gRPC gets them. */
+    private ServerChannel listener() {
+        ServerChannel listener = PortThreads.newListener();
+        listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
+            @Override
+            public void channelRead(ChannelHandlerContext context, Object accepted) {
+                ((Channel) accepted).pipeline().addLast(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        enter(channel);
+                    }
+                });
+                context.fireChannelRead(accepted);
+            }
+        });
+        return listener;
+    }
+
+    private void enter(Channel channel) {
+        ClientConnection connection = new ClientConnection(door.enter(channel), channel, this);
+        channel.pipeline().addFirst(connection);
+        List<SocketAddress> ends = Arrays.asList(channel.remoteAddress(), channel.localAddress());
+        if (connections.putIfAbsent(ends, connection) != null) {
+            // The earlier one was reset, but may still hand calls to gRPC. They must not get the identity of this one.
+            throw new IllegalStateException("two connections have the addresses " + ends);
+        }
+        var _ = channel.closeFuture().addListener(_ -> channel.eventLoop().execute(() -> {
+            connections.remove(ends);
+            connection.weighSoon();
+        }));
+    }
+
+    @Override
+    public Attributes transportReady(Attributes socket) {
+        ClientConnection connection = Objects.requireNonNull(connections.get(Arrays.asList(socket.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR), socket.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR))));
+        try {
+            Caller caller = connection.visitor.identify(null);
+            caller.require(Right.STATUS, "");
+            connection.visitor.admit(caller.who());
+        } catch (RefusedException e) {
+            // It stays a stranger. Its calls bring a token, or are told the reason.
+        }
+        return socket.toBuilder().set(ClientConnection.KEY, connection).build();
+    }
+
+    /** When the connections hold too much, closes the heaviest, but only right after it was weighed. */
+    void weighed(ClientConnection connection, long growth) {
+        if (weight.addAndGet(growth) <= mostBytes) {
+            return;
+        }
+        connections.values().stream().filter(other -> other.weight() > connection.weight()).max(Comparator.comparingLong(ClientConnection::weight))
+                .ifPresentOrElse(ClientConnection::weighSoon, () -> {
+                    if (connection.weight() > 0) {
+                        connection.visitor.expel("waiting requests and unread answers take more than " + (mostBytes >> 20) + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
+                    }
+                });
+    }
+
+    @Override
+    public void close() {
+        door.close();
+        threads.close();
+    }
+}

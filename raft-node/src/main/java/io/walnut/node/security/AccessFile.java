@@ -1,0 +1,172 @@
+package io.walnut.node.security;
+
+import java.nio.file.InvalidPathException;
+import java.util.Collection;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.function.UnaryOperator;
+import java.util.HashSet;
+import java.util.List;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.HashMap;
+import io.walnut.wal.logs.LogName;
+import java.util.Set;
+import java.util.Locale;
+import java.util.EnumSet;
+import java.util.Arrays;
+import java.math.BigInteger;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import io.walnut.node.config.Found;
+import io.walnut.node.config.YamlFile;
+import io.walnut.node.config.ConfigException;
+
+
+/** Parses the access file, which SECURITY.md describes. */
+final class AccessFile {
+    /** An entry, and a field of it. A list of values may also be a single value. */
+    private static final Pattern KEY = Pattern.compile("(rights\\[\\d+]|tokens\\[\\d+]|jwt|revoked)(?:\\.([\\w-]+))?(?:\\[\\d+])?");
+
+    private static final String SERIAL = "serial:";
+
+    private final Map<Principal, List<AccessRules.Grant>> grants = new HashMap<>();
+    private final Map<String, Principal> tokens = new HashMap<>();
+    private final Set<Principal> revoked = new HashSet<>();
+    private final Set<BigInteger> revokedSerials = new HashSet<>();
+
+    private record Entry(String name, Found first, Map<String, List<Found>> fields) {
+        Entry with(String... known) throws ConfigException {
+            for (var field : fields.entrySet()) {
+                if (!List.of(known).contains(field.getKey())) {
+                    throw error(field.getValue().getFirst(), name + ": found " + (field.getKey().isEmpty() ? "a value" : "the key '" + field.getKey() + "'")
+                            + ", expected " + (known[0].isEmpty() ? "a list of values" : "the keys " + String.join(", ", known)));
+                }
+            }
+            return this;
+        }
+
+        List<Found> all(String field) throws ConfigException {
+            List<Found> values = fields.get(field);
+            if (values == null) {
+                throw error(first, name + ": '" + field + "' is missing or empty");
+            }
+            return values;
+        }
+
+        Found one(String field) throws ConfigException {
+            if (all(field).size() > 1) {
+                throw error(first, name + "." + field + ": found a list, expected one value");
+            }
+            return all(field).getFirst();
+        }
+    }
+
+    private AccessFile() {}
+
+    /** @param watch is told of each file before it is read */
+    static AccessRules read(Path file, UnaryOperator<Path> watch) throws IOException {
+        AccessFile parsed = new AccessFile();
+        Jwts jwts = null;
+        try {
+            for (Entry entry : entries(YamlFile.readAccessFile(watch.apply(file)))) {
+                if (entry.name.startsWith("rights")) {
+                    parsed.grant(entry.with("who", "logs", "verbs"));
+                } else if (entry.name.startsWith("tokens")) {
+                    parsed.token(entry.with("who", "sha256"));
+                } else if (entry.name.equals("revoked")) {
+                    parsed.revoke(entry.with("").all(""));
+                } else {
+                    Path keys = file.resolveSibling(entry.with("keys", "issuer", "audience").one("keys").text());
+                    jwts = new Jwts(watch.apply(keys), entry.one("issuer").text(), entry.one("audience").text());
+                }
+            }
+        } catch (ConfigException | InvalidPathException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+        return new AccessRules(parsed.grants, parsed.tokens, jwts, parsed.revoked, parsed.revokedSerials);
+    }
+
+    private static Collection<Entry> entries(Map<String, Found> values) throws ConfigException {
+        Map<String, Entry> entries = new LinkedHashMap<>();
+        for (var value : values.entrySet()) {
+            Matcher key = KEY.matcher(value.getKey());
+            if (!key.matches()) {
+                throw error(value.getValue(), "unknown key " + RefusedException.quoted(value.getKey()) + "; expected the lists rights, tokens and revoked, or the mapping jwt");
+            }
+            entries.computeIfAbsent(key.group(1), name -> new Entry(name, value.getValue(), new LinkedHashMap<>()))
+                    .fields.computeIfAbsent(Objects.requireNonNullElse(key.group(2), ""), _ -> new ArrayList<>()).add(value.getValue());
+        }
+        return entries.values();
+    }
+
+    private void grant(Entry entry) throws ConfigException {
+        Set<Right> rights = EnumSet.noneOf(Right.class);
+        for (Found verb : entry.all("verbs")) {
+            rights.add(Arrays.stream(Right.values()).filter(right -> right.name().equalsIgnoreCase(verb.text())).findFirst()
+                    .orElseThrow(() -> found(verb, "one of " + Arrays.toString(Right.values()))));
+        }
+        List<AccessRules.Grant> given = new ArrayList<>();
+        if (rights.stream().anyMatch(Right::isOnLogs)) {
+            rights.addAll(List.of(Right.DESCRIBE, Right.STATUS));
+            for (Found logs : entry.all("logs")) {
+                given.add(new AccessRules.Grant(scope(logs), rights));
+            }
+        } else {
+            given.add(new AccessRules.Grant(Scope.ALL, rights));
+        }
+        for (Found who : entry.all("who")) {
+            Principal client = who.text().equals("anyone") ? Principal.ANYONE
+                    : principal(who, "client:NAME or anyone; admins have all rights, and peers get none", Principal.Role.CLIENT);
+            grants.computeIfAbsent(client, _ -> new ArrayList<>()).addAll(given);
+        }
+    }
+
+    private static Scope scope(Found logs) throws ConfigException {
+        String text = logs.text();
+        Scope scope = text.endsWith("*") ? new Scope(text.substring(0, text.length() - 1), true) : new Scope(text, false);
+        if (LogName.problem(scope.isPrefix() ? scope.name() + "x" : text).isPresent()) {
+            throw found(logs, "the name of a log, or a prefix that ends with *, such as orders/*");
+        }
+        return scope;
+    }
+
+    private void token(Entry entry) throws ConfigException {
+        Found hash = entry.one("sha256");
+        if (!hash.text().matches("\\p{XDigit}{64}")) { // not quoted, because it may be the token itself
+            throw error(hash, "found " + hash.text().length() + " characters, expected the 64 hexadecimal digits of the token's SHA-256, as 'walnut certs token' prints them");
+        }
+        Principal owner = principal(entry.one("who"), "client:NAME or admin:NAME", Principal.Role.CLIENT, Principal.Role.ADMIN);
+        Principal other = tokens.put(hash.text().toLowerCase(Locale.ROOT), owner);
+        if (other != null) {
+            throw error(hash, "this token already belongs to " + other + "; list each token once");
+        }
+    }
+
+    private void revoke(List<Found> list) throws ConfigException {
+        for (Found one : list) {
+            if (one.text().matches(SERIAL + "\\p{XDigit}[\\p{XDigit}:]{0,99}")) {
+                revokedSerials.add(new BigInteger(one.text().substring(SERIAL.length()).replace(":", ""), 16));
+            } else {
+                revoked.add(principal(one, "client:NAME, admin:NAME, peer:NAME or serial:HEX", Principal.Role.values()));
+            }
+        }
+    }
+
+    private static Principal principal(Found who, String expected, Principal.Role... roles) throws ConfigException {
+        if (who.text().endsWith("*")) {
+            throw found(who, "a whole name; there are no wildcards for names");
+        }
+        return Principal.parse(who.text()).filter(principal -> List.of(roles).contains(principal.role())).orElseThrow(() -> found(who, expected));
+    }
+
+    private static ConfigException found(Found value, String expected) {
+        return error(value, "found " + RefusedException.quoted(value.text()) + ", expected " + expected);
+    }
+
+    private static ConfigException error(Found at, String message) {
+        return new ConfigException(at.origin() + ": " + message);
+    }
+}

@@ -1,0 +1,73 @@
+package io.walnut.node.security;
+
+import java.util.Map;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
+import java.util.HexFormat;
+import java.util.stream.Stream;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import java.time.Instant;
+import java.math.BigInteger;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+
+
+/**
+ * The contents of an access file.
+ *
+ * @param tokens the owners of static tokens, by the SHA-256 of the token in lower-case hexadecimal
+ */
+record AccessRules(Map<Principal, List<Grant>> grants, Map<String, Principal> tokens, @Nullable Jwts jwts, Set<Principal> revoked, Set<BigInteger> revokedSerials) {
+    static final AccessRules EMPTY = new AccessRules(Map.of(), Map.of(), null, Set.of(), Set.of());
+
+    /** @param rights including those that come with others */
+    record Grant(Scope logs, Set<Right> rights) {}
+
+    /** The owner of a token, and until when. */
+    record Bearer(Principal who, long untilMs) {}
+
+    boolean allows(Principal who, Right right, String log) {
+        for (Grant grant : grants.getOrDefault(who, List.of())) {
+            if (grant.rights.contains(right) && (!right.isOnLogs() || grant.logs.contains(log))) {
+                return true;
+            }
+        }
+        return !who.equals(Principal.ANYONE) && allows(Principal.ANYONE, right, log);
+    }
+
+    Stream<Scope> visibleTo(Principal who) {
+        return Stream.of(who, Principal.ANYONE).flatMap(each -> grants.getOrDefault(each, List.of()).stream())
+                .filter(grant -> grant.rights.contains(Right.DESCRIBE)).map(Grant::logs);
+    }
+
+    Bearer bearerOf(String token, Instant now) throws RefusedException {
+        String hash = sha256(token); // so the time of the lookup says nothing about a token
+        Principal owner = tokens.get(hash);
+        if (owner == null && jwts == null) {
+            throw unknownToken();
+        }
+        Bearer bearer = owner != null ? new Bearer(owner, Long.MAX_VALUE) : Objects.requireNonNull(jwts).verify(token, hash, now);
+        requireNotRevoked(bearer.who);
+        return bearer;
+    }
+
+    static RefusedException unknownToken() {
+        return new RefusedException("the access token is unknown; expected one that the access file lists, or a JWT signed with one of its keys");
+    }
+
+    void requireNotRevoked(Principal who) throws RefusedException {
+        if (revoked.contains(who)) {
+            throw new RefusedException(who + " is revoked in the access file");
+        }
+    }
+
+    static String sha256(String token) {
+        try {
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new AssertionError("every JDK has SHA-256", e);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package io.walnut.node.security;
+
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+/** The identity behind one call. Its rights are looked up each time, so that a change of the access file reaches open streams. Thread-safe. */
+public final class Caller {
+    private final Guard guard;
+    private final Principal who;
+    private final @Nullable String token;
+    private final long untilMs;
+    private volatile AccessRules checkedWith;
+
+    Caller(Guard guard, Principal certified, @Nullable String token) throws RefusedException {
+        this.guard = guard;
+        this.token = token;
+        this.checkedWith = guard.rules();
+        AccessRules.Bearer bearer = token == null ? new AccessRules.Bearer(certified, Long.MAX_VALUE) : checkedWith.bearerOf(token, guard.clock.instant());
+        this.who = bearer.who();
+        this.untilMs = bearer.untilMs();
+    }
+
+    public Principal who() {
+        return who;
+    }
+
+    /** Whether the call's token has expired or was withdrawn since it began. With certificates, the connection is closed instead. */
+    public boolean hasLapsed() {
+        AccessRules rules = guard.rules();
+        if (token == null || (Guard.same(rules, checkedWith) && guard.clock.millis() <= untilMs)) {
+            return false;
+        }
+        try {
+            if (!rules.bearerOf(token, guard.clock.instant()).who().equals(who)) {
+                return true;
+            }
+            checkedWith = rules;
+            return false;
+        } catch (RefusedException e) {
+            return true;
+        }
+    }
+
+    /** @param log ignored for rights that are not about a log */
+    public boolean may(Right right, String log) {
+        return guard.allowsEverything(who) || (who.role() == Principal.Role.PEER && right == Right.STATUS) || guard.rules().allows(who, right, log);
+    }
+
+    public void require(Right right, String log) throws RefusedException {
+        if (may(right, log)) {
+            return;
+        }
+        if (who.equals(Principal.ANYONE)) {
+            throw new RefusedException("found neither a client certificate nor an access token, expected one of them");
+        }
+        if (who.role() == Principal.Role.PEER) {
+            throw new RefusedException(who, who + " is a node; use the certificate of a client or an admin");
+        }
+        throw new RefusedException(who, who + (right == Right.STATUS ? " has no right on any log" : " lacks the right '" + right + "'")
+                + (right.isOnLogs() ? " on log " + RefusedException.quoted(log) : "") + "; an operator grants rights in the access file");
+    }
+
+    /** Returns the logs below a prefix that this caller may see, in the order of their names. */
+    public List<Scope> visible(String prefix) {
+        return Scope.below(prefix, guard.allowsEverything(who) ? Stream.of(Scope.ALL) : guard.rules().visibleTo(who));
+    }
+}

@@ -1,0 +1,203 @@
+package io.walnut.node.security;
+
+import org.slf4j.LoggerFactory;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import java.io.IOException;
+import java.util.concurrent.ScheduledExecutorService;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.config.PeerConfig;
+import java.util.concurrent.Executors;
+import java.time.Instant;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.time.InstantSource;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.config.SecurityConfig;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import java.security.cert.X509Certificate;
+import com.codahale.metrics.Counter;
+
+
+/** Decides who a caller is, and keeps the certificates and the access file up to date. Without TLS, everybody may do everything. Thread-safe. */
+public final class Guard implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Guard.class);
+    private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+    private static final Duration WARN_BEFORE_EXPIRY = Duration.ofDays(7);
+    private static final String BEARER = "Bearer ";
+
+    final InstantSource clock;
+    private final String nodeId;
+    private final List<String> members;
+    private final @Nullable Reloading<Certificates> certificates;
+    private final @Nullable Reloading<AccessRules> rules;
+    private final AuditLog audit;
+    private final Counter refusals;
+    private final List<Runnable> afterLook = new CopyOnWriteArrayList<>();
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(Thread.ofPlatform().daemon().name("guard").factory());
+    private Instant nextWarning = Instant.MIN;
+
+    private Guard(String nodeId, List<String> members, @Nullable Reloading<Certificates> certificates, @Nullable Reloading<AccessRules> rules, AuditLog audit, Counter refusals, InstantSource clock) {
+        this.nodeId = nodeId;
+        this.members = members;
+        this.certificates = certificates;
+        this.rules = rules;
+        this.audit = audit;
+        this.refusals = refusals;
+        this.clock = clock;
+    }
+
+    /** Returns a guard without TLS and audit log, which need not be closed. */
+    public static Guard plaintext(String nodeId) {
+        return new Guard(nodeId, List.of(), null, null, AuditLog.NONE, new Counter(), InstantSource.system());
+    }
+
+    /** @throws IOException if a file is missing or wrong; the message names it */
+    public static Guard start(NodeConfig config, NodeMetrics metrics, InstantSource clock) throws IOException {
+        SecurityConfig security = config.security();
+        String id = config.nodeId();
+        Reloading<Certificates> certificates = security.tls().isEmpty() ? null
+                : new Reloading<>("certificates", watch -> new Certificates(security.tls().orElseThrow(), watch, id, clock.instant()));
+        Reloading<AccessRules> rules = security.accessFile().isEmpty() ? null
+                : new Reloading<>("access file", watch -> AccessFile.read(security.accessFile().orElseThrow(), watch));
+        AuditLog audit = security.auditFile().isEmpty() ? AuditLog.NONE : AuditLog.start(security.auditFile().get(), id, metrics.auditDropped);
+        Guard guard = new Guard(id, config.peers().stream().map(PeerConfig::id).toList(), certificates, rules, audit, metrics.refusals, clock);
+        metrics.gauge("walnut_tls_expiry_timestamp_seconds", () -> certificates == null ? 0 : Certificates.expiry(certificates.get().chain()).getEpochSecond());
+        metrics.gauge("walnut_reload_failed", () -> (certificates != null && certificates.isStale()) || (rules != null && rules.isStale()) ? 1 : 0);
+        if (certificates != null) {
+            var _ = guard.timer.scheduleWithFixedDelay(guard::look, 0, LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS);
+        }
+        if (security.exposed()) {
+            LOG.warn("node={}: listens on {} without TLS, so anyone who reaches a port can read, change or delete any log; see SECURITY.md", id, config.bindHost());
+        }
+        return guard;
+    }
+
+    /** Reloads what has changed, and has the open connections checked. */
+    synchronized void look() {
+        try {
+            Objects.requireNonNull(certificates).look(audit);
+            if (rules != null) {
+                rules.look(audit);
+            }
+            afterLook.forEach(Runnable::run);
+            Instant expiry = Certificates.expiry(certificates().chain());
+            if (clock.instant().plus(WARN_BEFORE_EXPIRY).isAfter(expiry) && clock.instant().isAfter(nextWarning)) {
+                nextWarning = clock.instant().plus(Duration.ofDays(1));
+                LOG.warn("node={}: its certificate is valid until {}; renew it", nodeId, expiry);
+            }
+        } catch (RuntimeException e) { // it would end the timer's task
+            LOG.error("node={}: cannot check certificates and rights", nodeId, e);
+        }
+    }
+
+    /** Runs a task after each look at the files. */
+    public void afterEachLook(Runnable task) {
+        afterLook.add(task);
+    }
+
+    public boolean usesTls() {
+        return certificates != null;
+    }
+
+    /** Returns the same object until the files change. Needs TLS. */
+    public Certificates certificates() {
+        return Objects.requireNonNull(certificates).get();
+    }
+
+    AccessRules rules() {
+        return rules == null ? AccessRules.EMPTY : rules.get();
+    }
+
+    boolean allowsEverything(Principal who) {
+        return !usesTls() || who.role() == Principal.Role.ADMIN || (rules == null && who.role() == Principal.Role.CLIENT && !who.equals(Principal.ANYONE));
+    }
+
+    /** A certificate that the other end of a connection has shown, and whose key it has. */
+    public final class Proof {
+        private final List<X509Certificate> chain;
+        private final Instant expiry;
+        private final Principal who;
+        private volatile Certificates checkedWith = certificates();
+
+        private Proof(List<X509Certificate> chain) throws RefusedException {
+            this.chain = chain;
+            this.expiry = Certificates.expiry(chain);
+            this.who = checkedWith.verify(chain, clock.instant());
+            check();
+        }
+
+        public Principal who() {
+            return who;
+        }
+
+        /** Throws if the certificate has expired, is revoked, or its CA is no longer trusted. */
+        public void check() throws RefusedException {
+            Certificates current = certificates();
+            if (!same(current, checkedWith) || clock.instant().isAfter(expiry)) {
+                var _ = current.verify(chain, clock.instant());
+                checkedWith = current;
+            }
+            rules().requireNotRevoked(who);
+            for (X509Certificate each : chain) {
+                if (rules().revokedSerials().contains(each.getSerialNumber())) {
+                    throw new RefusedException(Certificates.named(each) + " is revoked in the access file by its serial number; get a new one");
+                }
+            }
+        }
+    }
+
+    public Proof verify(List<X509Certificate> chain) throws RefusedException {
+        return new Proof(chain);
+    }
+
+    /**
+     * Returns who makes a call. A token takes precedence over the connection's certificate.
+     *
+     * @param authorization the header of that name
+     */
+    public Caller identify(Principal certified, @Nullable String authorization) throws RefusedException {
+        if (authorization == null || !usesTls()) {
+            return new Caller(this, certified, null);
+        }
+        if (!authorization.regionMatches(true, 0, BEARER, 0, BEARER.length())) {
+            throw new RefusedException("the authorization header has another scheme; expected 'Bearer TOKEN'");
+        }
+        return new Caller(this, certified, authorization.substring(BEARER.length()).strip());
+    }
+
+    /** Throws unless the owner of a certificate is the member with this id. */
+    public void requireMember(Principal certified, String id) throws RefusedException {
+        if (usesTls()) {
+            Certificates.requireNode(certified, id);
+            rules().requireNotRevoked(new Principal(Principal.Role.PEER, id));
+            if (!members.contains(id)) {
+                throw new RefusedException(certified, RefusedException.quoted(id) + " is not a member; expected one of " + members + " from cluster.peers");
+            }
+        }
+    }
+
+    /** Records a refusal, and returns the message for the caller. */
+    public String refused(String from, String call, RefusedException refusal) {
+        refusals.inc();
+        audit.refused(from, call, refusal);
+        return "node " + nodeId + " refused " + call + ": " + refusal.getMessage();
+    }
+
+    public AuditLog audit() {
+        return audit;
+    }
+
+    /** Whether nothing was reloaded between two values. */
+    static boolean same(Object one, Object other) {
+        return one == other;
+    }
+
+    @Override
+    public void close() {
+        timer.shutdown();
+        audit.close();
+    }
+}

@@ -1,0 +1,115 @@
+package io.walnut.node.security;
+
+import java.util.SequencedMap;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Optional;
+import io.walnut.pem.Pem;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import java.time.Instant;
+import java.text.ParseException;
+import com.nimbusds.jose.JOSEException;
+import com.nimbusds.jose.JOSEObjectType;
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.jwk.JWKSet;
+import com.nimbusds.jose.jwk.source.ImmutableJWKSet;
+import com.nimbusds.jose.proc.BadJOSEException;
+import com.nimbusds.jose.proc.DefaultJOSEObjectTypeVerifier;
+import com.nimbusds.jose.proc.JWSVerificationKeySelector;
+import com.nimbusds.jose.proc.SecurityContext;
+import com.nimbusds.jwt.JWTClaimsSet;
+import com.nimbusds.jwt.SignedJWT;
+import com.nimbusds.jwt.proc.DefaultJWTProcessor;
+
+
+/** Verifies JSON Web Tokens with the RSA and EC keys of a local key set. Thread-safe. */
+final class Jwts {
+    private static final String ROLE_CLAIM = "walnut_role";
+    /** How far the issuer's clock may differ. */
+    private static final Duration SKEW = Duration.ofSeconds(30);
+
+    private static final int MOST_REMEMBERED = 1024;
+
+    private final DefaultJWTProcessor<SecurityContext> signatures = new DefaultJWTProcessor<>();
+    private final String issuer;
+    private final String audience;
+    /** By the hash of the token; empty if the signature is wrong. Every call brings its token, and a signature takes long to verify. */
+    private final SequencedMap<String, Optional<JWTClaimsSet>> remembered = new LinkedHashMap<>(16, 0.75f, true);
+
+    Jwts(Path keyFile, String issuer, String audience) throws IOException {
+        this.issuer = issuer;
+        this.audience = audience;
+        JWKSet keys;
+        try {
+            keys = JWKSet.parse(Pem.text(keyFile)).toPublicJWKSet();
+        } catch (ParseException e) {
+            throw new IOException(keyFile + " is not a JSON Web Key Set; expected {\"keys\": [...]}, as the issuer publishes it", e);
+        }
+        if (keys.getKeys().stream().noneMatch(key -> List.of("RSA", "EC").contains(key.getKeyType().getValue()))) {
+            throw new IOException(keyFile + " has no RSA or EC key; other kinds are not supported");
+        }
+        Set<JWSAlgorithm> algorithms = new HashSet<>(JWSAlgorithm.Family.RSA);
+        algorithms.addAll(JWSAlgorithm.Family.EC);
+        signatures.setJWSKeySelector(new JWSVerificationKeySelector<>(algorithms, new ImmutableJWKSet<>(keys)));
+        signatures.setJWSTypeVerifier(new DefaultJOSEObjectTypeVerifier<>(JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
+        signatures.setJWTClaimsSetVerifier(null); // done below, for each call
+    }
+
+    AccessRules.Bearer verify(String token, String hash, Instant now) throws RefusedException {
+        JWTClaimsSet claims = claims(token, hash).orElseThrow(AccessRules::unknownToken);
+        if (!issuer.equals(claims.getIssuer())) {
+            throw wrong("iss", claims.getIssuer(), issuer);
+        }
+        if (!claims.getAudience().contains(audience)) {
+            throw wrong("aud", claims.getAudience(), audience);
+        }
+        if (claims.getExpirationTime() == null) {
+            throw wrong("exp", null, "the time at which it expires");
+        }
+        Instant expires = claims.getExpirationTime().toInstant();
+        if (now.minus(SKEW).isAfter(expires)) {
+            throw new RefusedException("the JWT expired at " + expires + "; get a new one");
+        }
+        if (claims.getNotBeforeTime() != null && now.plus(SKEW).isBefore(claims.getNotBeforeTime().toInstant())) {
+            throw new RefusedException("the JWT is not valid before " + claims.getNotBeforeTime().toInstant() + "; check the clocks");
+        }
+        Object role = Objects.requireNonNullElse(claims.getClaim(ROLE_CLAIM), "client");
+        if (!role.equals("client") && !role.equals("admin")) {
+            throw wrong(ROLE_CLAIM, role, "client or admin");
+        }
+        Principal who = Principal.parse(role + ":" + Objects.requireNonNullElse(claims.getSubject(), ""))
+                .orElseThrow(() -> wrong("sub", claims.getSubject(), Principal.EXPECTED_NAME));
+        return new AccessRules.Bearer(who, expires.toEpochMilli());
+    }
+
+    private Optional<JWTClaimsSet> claims(String token, String hash) {
+        synchronized (remembered) {
+            if (remembered.containsKey(hash)) {
+                return remembered.get(hash);
+            }
+        }
+        Optional<JWTClaimsSet> claims;
+        try {
+            claims = Optional.of(signatures.process(SignedJWT.parse(token), null));
+        } catch (ParseException | BadJOSEException | JOSEException | RuntimeException e) {
+            claims = Optional.empty(); // without the reason, which may quote the token
+        }
+        synchronized (remembered) {
+            remembered.put(hash, claims);
+            if (remembered.size() > MOST_REMEMBERED) {
+                remembered.pollFirstEntry();
+            }
+        }
+        return claims;
+    }
+
+    private static RefusedException wrong(String claim, @Nullable Object found, String expected) {
+        return new RefusedException("the JWT's claim " + claim + " is " + (found == null ? "missing" : RefusedException.quoted(found)) + ", expected " + expected);
+    }
+}

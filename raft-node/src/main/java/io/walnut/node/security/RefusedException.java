@@ -1,0 +1,32 @@
+package io.walnut.node.security;
+
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+/** Says why a caller is refused. The message goes to the caller and into the audit log, and has no secret. */
+public final class RefusedException extends Exception {
+    private static final long serialVersionUID = 1L;
+    private static final int MOST_QUOTED_CHARS = 255;
+
+    /** Null if the caller has not proved who it is. */
+    private final transient @Nullable Principal who;
+
+    public RefusedException(String reason) {
+        this(null, reason);
+    }
+
+    RefusedException(@Nullable Principal who, String reason) {
+        super(reason, null, false, false);
+        this.who = who;
+    }
+
+    /** Returns the caller, if it is known and only lacks a right. */
+    public Optional<Principal> who() {
+        return Optional.ofNullable(who);
+    }
+
+    /** Returns a caller's text for a message. */
+    static String quoted(@Nullable Object value) {
+        String text = String.valueOf(value);
+        return "'" + EscapedText.of(text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text) + "'";
+    }
+}

@@ -1,0 +1,26 @@
+package io.walnut.node.security;
+
+import java.util.Locale;
+/** What a caller may be allowed to do. */
+public enum Right {
+    READ, APPEND,
+    /** Move and lease cursors. */
+    CONSUME,
+    CREATE,
+    /** Change the settings of a log, seal it and compact it. */
+    ALTER,
+    TRIM, DELETE, METRICS,
+    /** See that a log exists, with its offsets, settings and cursors. Comes with every other right on that log. */
+    DESCRIBE,
+    /** See the members and the leader. Comes with every right on any log. */
+    STATUS;
+
+    boolean isOnLogs() {
+        return this != METRICS && this != STATUS;
+    }
+
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

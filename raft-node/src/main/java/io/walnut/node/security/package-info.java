@@ -1,0 +1,5 @@
+/** Decides who a caller is and what it may do, for gRPC, HTTP and other nodes alike. Start at {@link io.walnut.node.security.Guard}. */
+@NullMarked
+package io.walnut.node.security;
+
+import org.jspecify.annotations.NullMarked;
