@@ -1,4 +1,5 @@
 // A Walnut client for Node.js. docs/PROTOCOL.md describes the protocol and how to run this program.
+const fs = require('node:fs');
 const path = require('node:path');
 const readline = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -20,6 +21,13 @@ const api = grpc.loadPackageDefinition(loader.loadSync('walnut/v1/log_service.pr
 })).walnut.v1;
 const crc32c = (bytes) => CRC32C.buf(bytes) >>> 0;
 
+function credentials() {
+  const directory = process.env.WALNUT_CLIENT_TLS_DIR;
+  if (!directory) return grpc.credentials.createInsecure();
+  const files = ['ca.crt', 'tls.key', 'tls.crt'].map((name) => fs.readFileSync(path.join(directory, name)));
+  return grpc.credentials.createSsl(...files);
+}
+
 class Cluster {
   constructor(endpoints) {
     this.endpoints = endpoints;
@@ -29,7 +37,7 @@ class Cluster {
   }
 
   stub() {
-    return this.stubs[this.address] ??= new api.LogService(this.address, grpc.credentials.createInsecure(), OPTIONS);
+    return this.stubs[this.address] ??= new api.LogService(this.address, credentials(), OPTIONS);
   }
 
   // Chooses the node for the next attempt and waits, or throws if another attempt is pointless.

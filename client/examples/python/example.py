@@ -4,6 +4,8 @@ example.py HOST:PORT,... append LOG PRODUCER_ID   appends each line of standard 
 example.py HOST:PORT,... tail LOG CURSOR          prints the records after the cursor until the log is sealed
 """
 import itertools
+import os
+import pathlib
 import sys
 import threading
 import time
@@ -20,6 +22,14 @@ LINEARIZABLE = api.READ_CONSISTENCY_LINEARIZABLE
 ATTEMPT_SECONDS, PATIENCE_SECONDS = 5, 60
 
 
+def connect(address):
+    directory = os.environ.get("WALNUT_CLIENT_TLS_DIR")
+    if not directory:
+        return grpc.insecure_channel(address, OPTIONS)
+    files = [pathlib.Path(directory, name).read_bytes() for name in ("ca.crt", "tls.key", "tls.crt")]
+    return grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), OPTIONS)
+
+
 class Refused(Exception):
     def __init__(self, detail):
         super().__init__(f"{api.ErrorCode.Name(detail.code)}: {detail.message}")
@@ -34,7 +44,7 @@ class Cluster:
 
     def channel(self):
         if self.address not in self.channels:
-            self.channels[self.address] = grpc.insecure_channel(self.address, OPTIONS)
+            self.channels[self.address] = connect(self.address)
         return self.channels[self.address]
 
     def prepare_retry(self, error, since):

@@ -88,7 +88,7 @@ final class ClusterCommand implements Runnable {
             if (client.output == Output.TABLE && !failures.isEmpty()) {
                 // A port that refuses, or a node that hangs, has an address that works here.
                 boolean unusable = failures.stream()
-                        .anyMatch(error -> !error.contains("refused the connection") && !error.contains("no answer"));
+                        .anyMatch(error -> !error.contains(" refused ") && !error.contains("no answer"));
                 terminal.err()
                         .println("walnut: " + failures.size() + " of " + rows.size() + " members did not answer"
                                 + (unusable

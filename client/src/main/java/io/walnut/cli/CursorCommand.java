@@ -3,6 +3,7 @@ package io.walnut.cli;
 import io.walnut.client.CursorInfo;
 import io.walnut.client.CursorMove;
 import io.walnut.client.Walnut;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -128,8 +129,8 @@ final class CursorCommand implements Runnable {
         void run(Walnut walnut) throws IOException {
             if (walnut.cursor(log, cursor).isEmpty()) {
                 terminal.err()
-                        .println("walnut: log '" + log + "' has no cursor '" + cursor + "'; 'walnut cursor ls " + log
-                                + "' lists its cursors");
+                        .println("walnut: log '" + log + "' has no cursor '" + Printable.of(cursor)
+                                + "'; 'walnut cursor ls " + log + "' lists its cursors");
                 throw new QuietExitException(ExitCode.CONFLICT, new NoSuchElementException(cursor));
             }
             walnut.removeCursor(log, cursor);

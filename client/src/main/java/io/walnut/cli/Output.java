@@ -5,7 +5,9 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.github.freva.asciitable.AsciiTable;
 import com.github.freva.asciitable.Column;
 import com.github.freva.asciitable.HorizontalAlign;
+import io.walnut.text.Printable;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +41,7 @@ public enum Output {
     /** Prints a list of objects. */
     void print(Terminal terminal, List<String> columns, List<Map<String, @Nullable Object>> rows) throws IOException {
         switch (this) {
-            case TABLE -> terminal.print(table(columns, rows));
+            case TABLE -> terminal.write((table(columns, rows) + "\n").getBytes(StandardCharsets.UTF_8));
             case JSON -> terminal.print(json(rows));
             case JSONL -> {
                 for (Map<String, @Nullable Object> row : rows) {
@@ -73,7 +75,7 @@ public enum Output {
     }
 
     private static String cell(@Nullable Object value) {
-        return value == null ? "" : value.toString();
+        return value == null ? "" : Printable.of(value.toString());
     }
 
     /** Returns maps, lists, strings and numbers as JSON, on one line. */

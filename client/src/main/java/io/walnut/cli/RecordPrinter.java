@@ -31,12 +31,14 @@ final class RecordPrinter {
     }
 
     void print(StoredRecord record) throws IOException {
-        if (output == Output.TABLE) {
+        if (output == Output.TABLE && terminal.screen()) {
+            terminal.print(new String(record.value(), StandardCharsets.UTF_8));
+        } else if (output == Output.TABLE) {
             terminal.write(record.value());
             terminal.write(NEWLINE);
         } else if (output == Output.JSON && !endless) {
             terminal.write((printed == 0 ? "[\n" : ",\n").getBytes(StandardCharsets.UTF_8));
-            terminal.write(Output.json(fields(record)).getBytes(StandardCharsets.UTF_8));
+            terminal.write(terminal.shown(Output.json(fields(record))).getBytes(StandardCharsets.UTF_8));
         } else {
             terminal.print(Output.json(fields(record)));
         }
@@ -45,7 +47,7 @@ final class RecordPrinter {
 
     void end() throws IOException {
         if (output == Output.JSON && !endless) {
-            terminal.print(printed == 0 ? "[]" : "\n]");
+            terminal.write((printed == 0 ? "[]\n" : "\n]\n").getBytes(StandardCharsets.UTF_8));
         }
         terminal.flush();
     }

@@ -2,6 +2,7 @@ package io.walnut.cli;
 
 import io.walnut.cli.context.Contexts;
 import io.walnut.client.Walnut;
+import io.walnut.text.Printable;
 import java.io.BufferedOutputStream;
 import java.io.Console;
 import java.io.FileDescriptor;
@@ -12,6 +13,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.BiFunction;
@@ -25,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param interactive {@code err} is a terminal, so progress may be shown
  * @param connect prepares a client for these endpoints with this deadline
  * @param contexts the file with the names of clusters; null for none
+ * @param screen {@code out} is a terminal, so control characters must be escaped
  */
 record Terminal(
         @Nullable InputStream in,
@@ -32,8 +35,11 @@ record Terminal(
         PrintStream err,
         boolean interactive,
         BiFunction<String, Duration, Walnut.Builder> connect,
-        @Nullable Path contexts) {
+        @Nullable Path contexts,
+        boolean screen) {
     private static final int BUFFER_BYTES = 64 << 10;
+    private static final int FILE_TYPE = 0xF000;
+    private static final int CHARACTER_DEVICE = 0x2000;
 
     /** Set by the launcher: within the JVM, a closed standard input looks like one that is open. */
     private static final String STDIN = "walnut.stdin";
@@ -44,7 +50,7 @@ record Terminal(
             PrintStream err,
             boolean interactive,
             BiFunction<String, Duration, Walnut.Builder> connect) {
-        this(in, out, err, interactive, connect, null);
+        this(in, out, err, interactive, connect, null, interactive);
     }
 
     static Terminal system() {
@@ -54,7 +60,8 @@ record Terminal(
                 System.err,
                 isTerminal(),
                 (endpoints, deadline) -> Walnut.builder().endpoints(endpoints).deadline(deadline),
-                Contexts.usualFile());
+                Contexts.usualFile(),
+                isTerminal() || printsToDevice());
     }
 
     @SuppressWarnings("SystemConsoleNull") // null on Java 17 to 21, which this module runs on
@@ -72,8 +79,24 @@ record Terminal(
         }
     }
 
+    /** Java has no console if only the input is redirected, as under xargs. */
+    private static boolean printsToDevice() {
+        Path out = Path.of("/dev/fd/1");
+        try {
+            return ((int) Files.getAttribute(out, "unix:mode") & FILE_TYPE) == CHARACTER_DEVICE
+                    && !Files.isSameFile(out, Path.of("/dev/null"));
+        } catch (IOException | UnsupportedOperationException e) {
+            return false;
+        }
+    }
+
+    /** Returns a line as it is for a pipe or a file, and escaped for a terminal. */
+    String shown(String line) {
+        return screen ? Printable.of(line) : line;
+    }
+
     void print(String line) throws IOException {
-        write((line + "\n").getBytes(StandardCharsets.UTF_8));
+        write((shown(line) + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     void write(byte[] bytes) throws IOException {

@@ -1,5 +1,6 @@
 package io.walnut.cli;
 
+import io.walnut.text.Printable;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -49,7 +50,8 @@ final class UsageErrors {
     private static int report(ParameterException wrong, String[] arguments) {
         CommandLine command = wrong.getCommandLine();
         CommandSpec spec = command.getCommandSpec();
-        command.getErr().println("walnut: " + text(wrong) + "; see '" + spec.qualifiedName(" ") + " --help'");
+        command.getErr()
+                .println("walnut: " + Printable.of(text(wrong)) + "; see '" + spec.qualifiedName(" ") + " --help'");
         command.getErr().flush();
         return spec.exitCodeOnInvalidInput();
     }

@@ -2,9 +2,11 @@ package io.walnut.cli;
 
 import io.walnut.cli.help.Examples;
 import io.walnut.client.WalnutException;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -118,7 +120,9 @@ public final class WalnutCli {
             err.println("walnut: " + message(failure, GlobalOptions.ofVerb(parsed)));
         }
         if (debug(parsed)) {
-            failure.printStackTrace(err);
+            StringWriter trace = new StringWriter();
+            failure.printStackTrace(new PrintWriter(trace));
+            trace.toString().lines().map(Printable::of).forEach(err::println);
         }
         err.flush();
         return code;
@@ -132,7 +136,8 @@ public final class WalnutCli {
     /** @param client options of the command; null if it does not connect to a cluster */
     static String message(Exception failure, @Nullable ClientOptions client) {
         boolean fewNodes = failure instanceof WalnutException.Unavailable && client != null && client.isDefault();
-        return message(failure) + (fewNodes ? "; name other nodes with --endpoints or WALNUT_ENDPOINTS" : "");
+        return Printable.of(message(failure))
+                + (fewNodes ? "; name other nodes with --endpoints or WALNUT_ENDPOINTS" : "");
     }
 
     private static String message(Exception failure) {

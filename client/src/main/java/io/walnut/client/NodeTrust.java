@@ -1,6 +1,7 @@
 package io.walnut.client;
 
 import io.walnut.pem.Pem;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ final class NodeTrust extends X509ExtendedTrustManager {
         private static final long serialVersionUID = 1L;
 
         UntrustedException(String reason, @Nullable Throwable cause) {
-            super("its certificate " + reason, cause);
+            super("its certificate " + Printable.of(reason), cause);
         }
     }
 

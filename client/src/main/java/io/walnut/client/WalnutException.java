@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
+import io.walnut.text.Printable;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +40,7 @@ public abstract sealed class WalnutException extends RuntimeException {
     transient @Nullable BooleanSupplier resolver;
 
     private WalnutException(Facts facts) {
-        super(facts.message(), facts.cause());
+        super(Printable.of(facts.message()), facts.cause());
         this.code = facts.code();
         this.detail = facts.detail();
         this.retryable = facts.retryable();

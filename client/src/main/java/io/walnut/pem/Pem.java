@@ -67,7 +67,7 @@ public final class Pem {
                 found.add((X509Certificate) CertificateFactory.getInstance("X.509")
                         .generateCertificate(
                                 new ByteArrayInputStream(Base64.getDecoder().decode(block.base64))));
-            } catch (GeneralSecurityException | IllegalArgumentException e) {
+            } catch (GeneralSecurityException | RuntimeException e) {
                 throw new IOException(
                         file + ": certificate " + (found.size() + 1) + " is damaged; copy the file again", e);
             }

@@ -3,7 +3,12 @@ package io.walnut.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.walnut.cli.context.Contexts;
+import io.walnut.cli.context.CredentialOptions;
 import io.walnut.client.FakeCluster;
+import io.walnut.client.Header;
+import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -12,8 +17,13 @@ import java.io.PrintWriter;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.imageio.ImageIO;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,6 +38,7 @@ class OperatorVerbsTest {
 
     private final FakeCluster cluster = new FakeCluster(3);
     private String asked = "";
+    private boolean screen;
 
     @AfterEach
     void close() {
@@ -51,7 +62,8 @@ class OperatorVerbsTest {
                     asked = endpoints;
                     return cluster.client().deadline(deadline);
                 },
-                file());
+                file(),
+                screen);
         int code = WalnutCli.commandLine(terminal)
                 .setErr(new PrintWriter(text, true, UTF_8))
                 .execute(line.split(" "));
@@ -159,5 +171,81 @@ class OperatorVerbsTest {
                         "\"errors\":0",
                         "\"verified\":" + cluster.values("bench").size() + "}");
         assertThat(ImageIO.read(plot.toFile()).getWidth()).isPositive();
+    }
+
+    @Test
+    void recordsAreEscapedOnATerminalAndExactInAPipe() throws IOException {
+        String text = "a\033[2J\r\n\233" + Character.toString(0x202e) + "é\177";
+        byte[] bytes = text.getBytes(UTF_8);
+        try (Walnut client = cluster.client().build()) {
+            client.createLog("a");
+            client.append("a", Record.of(bytes, bytes).withHeaders(Header.of(text, bytes)));
+        }
+        assertThat(walnut(0, "read a")).isEqualTo(text + "\n");
+        String piped = walnut(0, "read a --output json");
+        screen = true;
+        assertThat(walnut(0, "read a"))
+                .isEqualTo("a\\u001b[2J\\r\\n\\u009b\\u202eé\\u007f\n")
+                .isEqualTo(walnut(0, "tail a"));
+        String shown = walnut(0, "read a --output json");
+        assertThat(shown + walnut(0, "read a --output jsonl")).matches("[ -~é\n]+");
+        assertThat(new ObjectMapper().readTree(shown)).isEqualTo(new ObjectMapper().readTree(piped));
+        assertThat(walnut(0, "log ls")).hasLineCount(2);
+    }
+
+    @Test
+    void cellsOfTablesAreEscaped() throws IOException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Terminal terminal = new Terminal(null, out, System.err, false, (endpoints, deadline) -> cluster.client());
+        Map<String, @Nullable Object> row = new HashMap<>();
+        row.put("lease_owner", "a\nb\033c");
+        Output.TABLE.print(terminal, List.of("lease_owner"), List.of(row));
+        Output.TABLE.print(terminal, row);
+        assertThat(out.toString(UTF_8)).hasLineCount(3).containsSubsequence("a\\nb\\u001bc", "a\\nb\\u001bc");
+    }
+
+    @Test
+    void argumentsAreEscapedInErrors() {
+        assertThat(List.of(walnut(2, "read a\033\nb"), walnut(2, "a\033\nb"), walnut(1, "append a a\033\nb")))
+                .allSatisfy(error -> assertThat(error).matches("walnut: [ -~]+\n"));
+    }
+
+    @Test
+    void aContextKeepsAbsolutePathsInAPrivateFile() throws IOException {
+        walnut(0, "context set a a1 --tls-ca system --access-token-file token");
+        assertThat(walnut(0, "context set a a2")).hasLineCount(2);
+        assertThat(Contexts.read(file()).credentials("a"))
+                .isEqualTo(Map.of(
+                        "tls-ca",
+                        "system",
+                        "access-token-file",
+                        Path.of("token").toAbsolutePath().toString()));
+        assertThat(Files.getPosixFilePermissions(file())).isEqualTo(PosixFilePermissions.fromString("rw-------"));
+        assertThat(walnut(2, "context set a a2 --tls-dir x#y")).contains("cannot hold the path");
+        walnut(0, "context rm a");
+        assertThat(file()).isEmptyFile();
+        Files.writeString(file(), "a:access-token = secret");
+        assertThat(walnut(2, "context ls")).contains("access-token-file").doesNotContain("secret");
+    }
+
+    @Test
+    void credentialsOfAContextStayWithItsCluster() {
+        walnut(0, "context set a a1 --access-token-file token");
+        walnut(0, "context use a");
+        assertThat(walnut(2, "log ls")).contains("never sent without TLS");
+        walnut(0, "--tls-ca system log ls");
+        walnut(0, "log ls --endpoints b1");
+    }
+
+    @Test
+    void optionsHideTheVariablesOfTheirKind() {
+        var variables = CredentialOptions.fromVariables(
+                Map.of("WALNUT_CLIENT_TLS_CA", "ca", "WALNUT_ACCESS_TOKEN", "t", "WALNUT_CLIENT_TLS_KEY", ""));
+        assertThat(CredentialOptions.merge(List.of(Map.of("tls-dir", "d"), variables)))
+                .containsOnlyKeys("tls-dir", "access-token");
+        assertThat(CredentialOptions.merge(List.of(Map.of("access-token-file", "f"), variables)))
+                .containsOnlyKeys("tls-ca", "access-token-file");
+        assertThat(walnut(2, "log ls --tls-ca ca --tls-cert c")).contains("set both");
+        assertThat(walnut(2, "log ls --tls-key k --tls-cert c")).contains("no CA");
     }
 }

@@ -1,7 +1,9 @@
 package io.walnut.spring;
 
 import io.micrometer.core.instrument.MeterRegistry;
+import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
+import java.nio.file.Path;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -26,6 +28,11 @@ public final class WalnutAutoConfiguration {
                 .deadline(properties.deadline());
         if (properties.clientId() != null) {
             builder.clientId(properties.clientId());
+        }
+        WalnutProperties.TlsFiles tls = properties.tls();
+        Tls.fromSettings(tls.dir(), tls.ca(), tls.cert(), tls.key()).ifPresent(builder::tls);
+        if (properties.accessTokenFile() != null) {
+            builder.accessTokenFile(Path.of(properties.accessTokenFile()));
         }
         customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
         return builder.build();

@@ -1,7 +1,6 @@
 package io.walnut.spring;
 
 import io.walnut.client.Walnut;
-import io.walnut.client.WalnutException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -16,8 +15,8 @@ import org.springframework.boot.health.contributor.HealthIndicator;
  * may be unwell while the others serve.
  */
 final class WalnutHealthIndicator implements HealthIndicator {
-    /** Need not exist: a majority confirms its absence, too. */
-    private static final String LOG = "walnut-health";
+    /** A majority confirms an empty list, too. Describing a log would need a right on it. */
+    private static final String PREFIX = "walnut-health";
 
     private final Walnut walnut;
     private final Duration timeout;
@@ -34,9 +33,7 @@ final class WalnutHealthIndicator implements HealthIndicator {
             probe().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
             return Health.up().build();
         } catch (ExecutionException e) {
-            return e.getCause() instanceof WalnutException.LogNotFound
-                    ? Health.up().build()
-                    : down(String.valueOf(e.getCause()));
+            return down(String.valueOf(e.getCause()));
         } catch (TimeoutException e) {
             return down("no majority of the nodes answered within " + timeout.toMillis()
                     + " ms; check walnut.endpoints and `walnut cluster status`");
@@ -49,7 +46,7 @@ final class WalnutHealthIndicator implements HealthIndicator {
     /** A call retries until the client's deadline, so checks share it instead of piling up during an outage. */
     private synchronized CompletableFuture<?> probe() {
         if (probe == null || probe.isDone()) {
-            probe = walnut.describeAsync(LOG);
+            probe = walnut.listAsync(PREFIX);
         }
         return probe;
     }

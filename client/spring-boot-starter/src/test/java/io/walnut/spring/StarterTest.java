@@ -56,7 +56,7 @@ class StarterTest {
             assertThat(health(application)).isEqualTo(Status.DOWN);
             cluster.start("n2");
             await().atMost(LIMIT).until(() -> health(application).equals(Status.UP));
-            assertThat(requests(application, "DescribeLog", "NO_ANSWER")).isPositive();
+            assertThat(requests(application, "ListLogs", "NO_ANSWER")).isPositive();
         }
     }
 
@@ -111,6 +111,10 @@ class StarterTest {
         assertRefused("walnut.deadline=0s", "the deadline is");
         assertRefused("walnut.client-id=two words", "two words");
         assertRefused("walnut.health-timeout=0s", "walnut.health-timeout is 0 ms");
+        assertRefused("walnut.tls.dir=absent", "absent/ca.crt does not exist");
+        assertRefused("walnut.tls.ca=absent.crt", "absent.crt does not exist");
+        assertRefused("walnut.tls.key=tls.key", "set both");
+        assertRefused("walnut.access-token-file=absent.token", "absent.token does not exist");
     }
 
     private void assertRefused(String property, String message) {
