@@ -158,6 +158,9 @@ final class Errors {
 
     /** Returns whether the other side does not speak gRPC, as the HTTP port of a node or another program. */
     static boolean isNotAClientPort(Status status) {
+        if (String.valueOf(status.getDescription()).contains("Failed ALPN negotiation")) {
+            return true;
+        }
         if (status.getCode() != Status.Code.UNAVAILABLE
                 && String.valueOf(status.getDescription()).contains("invalid content-type")) {
             return true;

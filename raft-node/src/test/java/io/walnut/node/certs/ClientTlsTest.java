@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
 import io.grpc.Server;
@@ -13,6 +15,7 @@ import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.ClientAuth;
+import io.grpc.netty.shaded.io.netty.handler.ssl.JdkSslContext;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContext;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslProvider;
@@ -44,6 +47,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.bouncycastle.asn1.x500.X500Name;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.KeyUsage;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
@@ -103,12 +108,14 @@ class ClientTlsTest {
     }
 
     @Test
-    void aNodeWithTheCertificateOfAnAuthorityIsRefused() throws IOException {
-        Path other = dir.resolve("other");
-        DevAuthority.at(other);
-        Files.copy(other.resolve("ca.crt"), other.resolve("tls.crt"));
-        Files.copy(other.resolve("ca.key"), other.resolve("tls.key"));
-        assertRefused(serve(other), "its certificate lacks the key usage");
+    void aNodeWhoseKeyMayNotSignIsRefused() throws Exception {
+        KeyPair pair = KeyPairGenerator.getInstance("EC").generateKeyPair();
+        assertRefused(
+                start(GrpcSslContexts.configure(
+                                SslContextBuilder.forServer(pair.getPrivate(), selfSigned(pair, KeyUsage.keyCertSign)),
+                                SslProvider.JDK)
+                        .build()),
+                "its certificate lacks the key usage");
     }
 
     @Test
@@ -163,6 +170,23 @@ class ClientTlsTest {
             DevAuthority.replace(token, "");
             DevAuthority.replace(client.resolve("tls.key"), Files.readString(next.resolve("tls.key")));
             awaitSeen(walnut, "CN=client:b Bearer second");
+        }
+    }
+
+    @Test
+    void aTlsPortWithoutGrpcIsNotAClientPort() throws IOException {
+        Path node = good();
+        var jdk = (JdkSslContext) context(node).build();
+        HttpsServer https = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        https.setHttpsConfigurator(new HttpsConfigurator(jdk.context()));
+        https.start();
+        try (Walnut walnut =
+                builder("127.0.0.1:" + https.getAddress().getPort()).build()) {
+            assertThatThrownBy(walnut::status)
+                    .isInstanceOf(WalnutException.InvalidRequest.class)
+                    .hasMessageContaining("is not a client port");
+        } finally {
+            https.stop(0);
         }
     }
 
@@ -282,6 +306,10 @@ class ClientTlsTest {
     }
 
     static X509Certificate selfSigned(KeyPair pair) throws Exception {
+        return selfSigned(pair, KeyUsage.digitalSignature);
+    }
+
+    private static X509Certificate selfSigned(KeyPair pair, int usage) throws Exception {
         X500Name name = new X500Name("CN=peer:n1");
         return new JcaX509CertificateConverter()
                 .getCertificate(new JcaX509v3CertificateBuilder(
@@ -291,6 +319,7 @@ class ClientTlsTest {
                                 Date.from(Instant.now().plus(Duration.ofDays(1))),
                                 name,
                                 pair.getPublic())
+                        .addExtension(Extension.keyUsage, true, new KeyUsage(usage))
                         .build(new JcaContentSignerBuilder(
                                         pair.getPublic().getAlgorithm().equals("EC")
                                                 ? "SHA256withECDSA"
