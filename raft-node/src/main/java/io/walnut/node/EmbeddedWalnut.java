@@ -89,7 +89,8 @@ public final class EmbeddedWalnut {
             }
         }
         Map<String, String> keys = new HashMap<>(settings);
-        keys.put("node.id", GroupKind.EMBEDDED_MEMBER); keys.put("node.bind-host", "127.0.0.1");
+        keys.put("node.id", GroupKind.EMBEDDED_MEMBER);
+        keys.put("node.bind-host", "127.0.0.1");
         keys.put("node.data-dir", directory.toAbsolutePath().toString());
         keys.put("cluster.id", GroupKind.EMBEDDED_ID.toString());
         keys.put("cluster.peers", GroupKind.EMBEDDED_MEMBER + "=127.0.0.1:7421:7420"); // required, but never used

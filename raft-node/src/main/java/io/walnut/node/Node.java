@@ -1,6 +1,5 @@
 package io.walnut.node;
 
-import io.walnut.node.security.Guard;
 import io.walnut.cli.Build;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
@@ -13,6 +12,7 @@ import io.walnut.node.raft.RaftStatus;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
+import io.walnut.node.security.Guard;
 import io.walnut.wal.metrics.WalMetrics;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -121,8 +121,10 @@ public final class Node implements AutoCloseable {
         try {
             DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
             NodeMetrics metrics = new NodeMetrics();
-            Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system())); RaftOptions raft =
-                    options(config, directory.raft()).withGuard(guard).withWalObserver(new WalMetrics(metrics.registry(), "walnut_wal"));
+            Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system()));
+            RaftOptions raft = options(config, directory.raft())
+                    .withGuard(guard)
+                    .withWalObserver(new WalMetrics(metrics.registry(), "walnut_wal"));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(member.apply(raft), onFailure));
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
@@ -142,7 +144,8 @@ public final class Node implements AutoCloseable {
                     new HttpPort(
                             new InetSocketAddress(
                                     config.bindHost(), config.ports().http()),
-                            guard, node::health,
+                            guard,
+                            node::health,
                             metrics.registry(),
                             Map.of(
                                     "version",

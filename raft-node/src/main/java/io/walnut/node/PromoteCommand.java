@@ -1,6 +1,5 @@
 package io.walnut.node;
 
-import java.util.HashMap;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.walnut.cli.ExitCode;
@@ -18,6 +17,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -73,8 +73,8 @@ final class PromoteCommand implements Callable<Integer> {
         NodeConfig first;
         try {
             Map<String, String> withoutPorts = new HashMap<>(settings);
- withoutPorts.keySet().removeIf(EmbeddedWalnut::guardsPorts);
- embedded = EmbeddedWalnut.config(directory, withoutPorts);
+            withoutPorts.keySet().removeIf(EmbeddedWalnut::guardsPorts);
+            embedded = EmbeddedWalnut.config(directory, withoutPorts);
             first = firstMember();
         } catch (ConfigException | IllegalArgumentException e) {
             throw new ParameterException(

@@ -1,11 +1,9 @@
 package io.walnut.node;
 
-import java.io.ObjectInputStream;
-import org.apache.ratis.client.RaftClient;
-import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -14,6 +12,8 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import java.io.ObjectInputStream;
+import org.apache.ratis.client.RaftClient;
 
 /** What this module's packages may know of. */
 @AnalyzeClasses(
@@ -32,19 +32,49 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule onlyRpcTouchesGrpc = noClasses()
             .that()
-            .resideOutsideOfPackage("io.walnut.node.rpc..").should().dependOnClassesThat(resideInAnyPackage("io.grpc..", "io.walnut.protocol..").and(resideOutsideOfPackage("..io.netty..")));
+            .resideOutsideOfPackage("io.walnut.node.rpc..")
+            .should()
+            .dependOnClassesThat(resideInAnyPackage("io.grpc..", "io.walnut.protocol..")
+                    .and(resideOutsideOfPackage("..io.netty..")));
 
- @ArchTest
- static final ArchRule onlyPortsTouchNetty = noClasses().that().resideOutsideOfPackages("io.walnut.node.door", "io.walnut.node.http", "io.walnut.node.rpc", "io.walnut.node.raft.transport.wire").should().dependOnClassesThat().resideInAPackage("..io.netty..");
+    @ArchTest
+    static final ArchRule onlyPortsTouchNetty = noClasses()
+            .that()
+            .resideOutsideOfPackages(
+                    "io.walnut.node.door",
+                    "io.walnut.node.http",
+                    "io.walnut.node.rpc",
+                    "io.walnut.node.raft.transport.wire")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("..io.netty..");
 
- @ArchTest
- static final ArchRule theWireKnowsOnlyTheDoor = classes().that().resideInAPackage("io.walnut.node.raft.transport.wire").should().onlyDependOnClassesThat().resideInAnyPackage("io.walnut.node.raft.transport.wire", "io.walnut.node.door", "io.walnut.node.security", "io.grpc.netty.shaded.io.netty..", "org..", "java..", "jdk.net");
+    @ArchTest
+    static final ArchRule theWireKnowsOnlyTheDoor = classes()
+            .that()
+            .resideInAPackage("io.walnut.node.raft.transport.wire")
+            .should()
+            .onlyDependOnClassesThat()
+            .resideInAnyPackage(
+                    "io.walnut.node.raft.transport.wire",
+                    "io.walnut.node.door",
+                    "io.walnut.node.security",
+                    "io.grpc.netty.shaded.io.netty..",
+                    "org..",
+                    "java..",
+                    "jdk.net");
 
- /** Ratis deserialises Java objects only in these methods, which its client and its gRPC transport call. */
- @ArchTest
- static final ArchRule nothingIsDeserialised = noClasses().should().dependOnClassesThat().belongToAnyOf(ObjectInputStream.class, RaftClient.class).orShould().accessTargetWhere(target(nameMatching("toObject|toThrowable|bytes2Object|readObject|toRaftClientReply|toGroup(List|Info)Reply")));
+    /** Ratis deserialises Java objects only in these methods, which its client and its gRPC transport call. */
+    @ArchTest
+    static final ArchRule nothingIsDeserialised = noClasses()
+            .should()
+            .dependOnClassesThat()
+            .belongToAnyOf(ObjectInputStream.class, RaftClient.class)
+            .orShould()
+            .accessTargetWhere(target(nameMatching(
+                    "toObject|toThrowable|bytes2Object|readObject|toRaftClientReply|toGroup(List|Info)Reply")));
 
-@ArchTest
+    @ArchTest
     static final ArchRule theSeamKnowsNothingOfUs = noClasses()
             .that()
             .resideInAnyPackage("org.apache.ratis.server.impl")

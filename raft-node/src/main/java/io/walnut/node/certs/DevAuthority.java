@@ -82,7 +82,8 @@ public final class DevAuthority {
                             Instant.now().minus(SKEW),
                             Instant.now().plus(CA_LIFE))
                     .addExtension(Extension.basicConstraints, true, new BasicConstraints(0))
-                    .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign));
+                    .addExtension(
+                            Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign | KeyUsage.digitalSignature));
             write(directory.resolve(KEY_FILE), "PRIVATE KEY", pair.getPrivate().getEncoded());
             write(
                     directory.resolve(Pem.CA_FILE),

@@ -23,7 +23,9 @@ public final class ConfigPrinter {
                 Settings.PEER_PORT.key(),
                 new Found(Integer.toString(config.ports().peer()), new Origin.Default()));
         // The output has all keys, so it counts as a new configuration.
-        values.putIfAbsent(Settings.ALLOW_PLAINTEXT.key(), new Found(Boolean.toString(config.security().exposed()), new Origin.Default()));
+        values.putIfAbsent(
+                Settings.ALLOW_PLAINTEXT.key(),
+                new Found(Boolean.toString(config.security().exposed()), new Origin.Default()));
         StringBuilder out = new StringBuilder();
         String section = "";
         for (Setting<?> setting : Settings.ALL) {

@@ -31,7 +31,8 @@ public record NodeConfig(
         Append append,
         Snapshot snapshot,
         Duration electionTimeout,
-        ClientQuota quota, SecurityConfig security) {
+        ClientQuota quota,
+        SecurityConfig security) {
 
     /**
      * The ports that this node listens on.
@@ -115,7 +116,8 @@ public record NodeConfig(
                 new Append(get(values, Settings.IN_FLIGHT_ENTRIES), get(values, Settings.APPEND_TIMEOUT)),
                 new Snapshot(get(values, Settings.SNAPSHOT_BYTES), get(values, Settings.SNAPSHOT_EVERY)),
                 get(values, Settings.ELECTION_TIMEOUT),
-                new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)), SecurityConfig.of(values));
+                new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
+                SecurityConfig.of(values));
         config.checkConsistency();
         return config;
     }

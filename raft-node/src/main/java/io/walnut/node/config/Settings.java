@@ -1,12 +1,12 @@
 package io.walnut.node.config;
 
-import java.util.Locale;
-import java.util.Optional;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -82,19 +82,51 @@ final class Settings {
             integer(0, 100_000_000),
             "calls and batches per second that one client may send; 0 for no limit");
 
-    static final Setting<Integer> CONNECTIONS = new Setting<>("limits.connections", "10000", integer(1, 1_000_000), "connections of clients; beyond that, the client with the most loses one");
-    static final Setting<Integer> CONNECTION_CALLS = new Setting<>("limits.connection-calls", "16384", integer(1, 1_000_000), "open calls of one connection; more fail with OVERLOADED");
-    static final Setting<Integer> VERSION = new Setting<>("config.version", "1", integer(1, 2), "2 refuses plaintext beyond loopback unless tls.allow-plaintext is set");
-    static final Setting<Optional<Path>> TLS_DIR = optionalPath("tls.dir", "directory with ca.crt, tls.crt and tls.key; turns on TLS on all ports");
-    static final Setting<Optional<Path>> TLS_CA = optionalPath("tls.ca", "certificates of the trusted CAs, instead of ca.crt");
-    static final Setting<Optional<Path>> TLS_CERT = optionalPath("tls.cert", "certificate of this node, instead of tls.crt");
+    static final Setting<Integer> CONNECTIONS = new Setting<>(
+            "limits.connections",
+            "10000",
+            integer(1, 1_000_000),
+            "connections of clients; beyond that, the client with the most loses one");
+    static final Setting<Integer> CONNECTION_CALLS = new Setting<>(
+            "limits.connection-calls",
+            "16384",
+            integer(1, 1_000_000),
+            "open calls of one connection; more fail with OVERLOADED");
+    static final Setting<Integer> VERSION = new Setting<>(
+            "config.version",
+            "1",
+            integer(1, 2),
+            "2 refuses plaintext beyond loopback unless tls.allow-plaintext is set");
+    static final Setting<Optional<Path>> TLS_DIR =
+            optionalPath("tls.dir", "directory with ca.crt, tls.crt and tls.key; turns on TLS on all ports");
+    static final Setting<Optional<Path>> TLS_CA =
+            optionalPath("tls.ca", "certificates of the trusted CAs, instead of ca.crt");
+    static final Setting<Optional<Path>> TLS_CERT =
+            optionalPath("tls.cert", "certificate of this node, instead of tls.crt");
     static final Setting<Optional<Path>> TLS_KEY = optionalPath("tls.key", "key of this node, instead of tls.key");
-    static final Setting<Boolean> ALLOW_PLAINTEXT = new Setting<>("tls.allow-plaintext", "false", Settings::bool, "whether a node without TLS may listen beyond loopback");
-    static final Setting<Optional<Path>> ACCESS_FILE = optionalPath("access.file", "rights, tokens and revocations; needs TLS");
-    static final Setting<Optional<Path>> AUDIT_FILE = new Setting<>("audit.file", "auto", Settings::pathOrNone, "log of changes and refusals; auto is audit.log in the data directory with TLS, and none without");
+    static final Setting<Boolean> ALLOW_PLAINTEXT = new Setting<>(
+            "tls.allow-plaintext", "false", Settings::bool, "whether a node without TLS may listen beyond loopback");
+    static final Setting<Optional<Path>> ACCESS_FILE =
+            optionalPath("access.file", "rights, tokens and revocations; needs TLS");
+    static final Setting<Optional<Path>> AUDIT_FILE = new Setting<>(
+            "audit.file",
+            "auto",
+            Settings::pathOrNone,
+            "log of changes and refusals; auto is audit.log in the data directory with TLS, and none without");
 
     /** Keys that the first release did not know. A configuration with one of them was not written for it. */
-    static final List<Setting<?>> ADDED_LATER = List.of(CLIENT_BYTES, CLIENT_REQUESTS, CONNECTIONS, CONNECTION_CALLS, TLS_DIR, TLS_CA, TLS_CERT, TLS_KEY, ALLOW_PLAINTEXT, ACCESS_FILE, AUDIT_FILE);
+    static final List<Setting<?>> ADDED_LATER = List.of(
+            CLIENT_BYTES,
+            CLIENT_REQUESTS,
+            CONNECTIONS,
+            CONNECTION_CALLS,
+            TLS_DIR,
+            TLS_CA,
+            TLS_CERT,
+            TLS_KEY,
+            ALLOW_PLAINTEXT,
+            ACCESS_FILE,
+            AUDIT_FILE);
 
     static final List<Setting<?>> ALL = List.of(
             NODE_ID,
@@ -108,12 +140,24 @@ final class Settings {
             RECORD_SIZE,
             BATCH_SIZE,
             ENTRY_SIZE,
-            IN_FLIGHT_SIZE, CONNECTIONS, CONNECTION_CALLS, IN_FLIGHT_ENTRIES,
+            IN_FLIGHT_SIZE,
+            CONNECTIONS,
+            CONNECTION_CALLS,
+            IN_FLIGHT_ENTRIES,
             APPEND_TIMEOUT,
             SNAPSHOT_BYTES,
             SNAPSHOT_EVERY,
             ELECTION_TIMEOUT,
-            CLIENT_BYTES, CLIENT_REQUESTS, TLS_DIR, TLS_CA, TLS_CERT, TLS_KEY, ALLOW_PLAINTEXT, ACCESS_FILE, AUDIT_FILE, VERSION);
+            CLIENT_BYTES,
+            CLIENT_REQUESTS,
+            TLS_DIR,
+            TLS_CA,
+            TLS_CERT,
+            TLS_KEY,
+            ALLOW_PLAINTEXT,
+            ACCESS_FILE,
+            AUDIT_FILE,
+            VERSION);
 
     /** Variables that are not settings of a node. The launchers, the client, logging, tests and the Compose file use them. */
     static final Set<String> OTHER_VARIABLES = Set.of(
@@ -122,7 +166,14 @@ final class Settings {
             "WALNUT_JAVA_OPTS",
             "WALNUT_CLIENT_JAVA_OPTS",
             "WALNUT_NODE_JAVA_OPTS",
-            "WALNUT_ENDPOINTS", "WALNUT_CLIENT_TLS", "WALNUT_CLIENT_TLS_DIR", "WALNUT_CLIENT_TLS_CA", "WALNUT_CLIENT_TLS_CERT", "WALNUT_CLIENT_TLS_KEY", "WALNUT_ACCESS_TOKEN", "WALNUT_ACCESS_TOKEN_FILE",
+            "WALNUT_ENDPOINTS",
+            "WALNUT_CLIENT_TLS",
+            "WALNUT_CLIENT_TLS_DIR",
+            "WALNUT_CLIENT_TLS_CA",
+            "WALNUT_CLIENT_TLS_CERT",
+            "WALNUT_CLIENT_TLS_KEY",
+            "WALNUT_ACCESS_TOKEN",
+            "WALNUT_ACCESS_TOKEN_FILE",
             "WALNUT_PROGRAM",
             "WALNUT_BUILD_PORT",
             "WALNUT_WAL_BACKEND",

@@ -56,11 +56,15 @@ public final class YamlFile {
             JsonToken first = parser.nextToken();
             if (first == JsonToken.START_OBJECT) {
                 yaml.object(parser, "");
-            } else if (first != null && first != JsonToken.VALUE_NULL) {
+            } else if (first != null
+                    && first != JsonToken.VALUE_NULL
+                    && !parser.getText().isEmpty()) {
                 throw yaml.at(
                         parser.currentTokenLocation(),
                         "expected a mapping (key: value), found "
-                                + (first == JsonToken.START_ARRAY ? "a list" : isConfiguration ? "'" + parser.getText() + "'" : "text"));
+                                + (first == JsonToken.START_ARRAY
+                                        ? "a list"
+                                        : isConfiguration ? "'" + parser.getText() + "'" : "text"));
             }
             if (first != null && parser.nextToken() != null) {
                 throw yaml.at(
@@ -75,8 +79,8 @@ public final class YamlFile {
         } catch (NoSuchFileException e) {
             throw new ConfigException(named + " does not exist; name another with " + option);
         } catch (IOException e) {
-            throw new ConfigException(named + " cannot be read: " + e.getMessage()
-                    + "; name a readable file with " + option);
+            throw new ConfigException(
+                    named + " cannot be read: " + e.getMessage() + "; name a readable file with " + option);
         }
         return yaml.values;
     }
@@ -148,9 +152,11 @@ public final class YamlFile {
                 JsonLocation place = parser.currentTokenLocation();
                 String text = parser.getText();
                 if (token != JsonToken.VALUE_NULL && !text.isEmpty()) {
- values.put(path, new Found(text, new Origin.File(file, place.getLineNr(), place.getColumnNr())));
- } else if (isConfiguration) { throw noValue(place, path); }
-}
+                    values.put(path, new Found(text, new Origin.File(file, place.getLineNr(), place.getColumnNr())));
+                } else if (isConfiguration) {
+                    throw noValue(place, path);
+                }
+            }
         }
     }
 

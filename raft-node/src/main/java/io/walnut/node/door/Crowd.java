@@ -1,14 +1,15 @@
 package io.walnut.node.door;
 
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedSet;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.Set;
-import java.util.LinkedHashSet;
-import java.util.HashMap;
 import org.jspecify.annotations.Nullable;
+
 /** A limited set whose elements have owners. When it overflows, the owner of the most loses its oldest. Not thread-safe. */
 final class Crowd<T> {
     private final int limit;
@@ -20,13 +21,15 @@ final class Crowd<T> {
     }
 
     /** Returns the element that had to make room, if any. */
-    @Nullable T add(String owner, T element) {
+    @Nullable
+    T add(String owner, T element) {
         owners.put(element, owner);
         owned.computeIfAbsent(owner, _ -> new LinkedHashSet<>()).add(element);
         if (owners.size() <= limit) {
             return null;
         }
-        T oldest = Collections.max(owned.values(), Comparator.comparingInt(Set::size)).getFirst();
+        T oldest = Collections.max(owned.values(), Comparator.comparingInt(Set::size))
+                .getFirst();
         remove(oldest);
         return oldest;
     }

@@ -1,15 +1,14 @@
 package io.walnut.node.door;
 
-import io.walnut.node.logs.Quota;
-import java.net.InetSocketAddress;
-import java.util.concurrent.TimeUnit;
-import java.time.Duration;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.walnut.node.logs.Quota;
 import io.walnut.node.security.Guard;
-
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connections of one port. Each begins as a stranger, with little time and memory, until the port's protocol admits it.
@@ -30,7 +29,7 @@ public final class Door implements AutoCloseable {
     final String what;
 
     final Warnings warnings = new Warnings(Door.class);
-private final @Nullable TlsContexts tls;
+    private final @Nullable TlsContexts tls;
     private final int limit;
     private final Set<Visitor> open = ConcurrentHashMap.newKeySet();
 
@@ -70,7 +69,8 @@ private final @Nullable TlsContexts tls;
         if (oldest != null) {
             oldest.expel("more than " + MOST_STRANGERS + " connections have not said who they are");
         }
-        var timeout = channel.eventLoop().schedule(visitor::closeIfStranger, STRANGER_TIME.toMillis(), TimeUnit.MILLISECONDS);
+        var timeout =
+                channel.eventLoop().schedule(visitor::closeIfStranger, STRANGER_TIME.toMillis(), TimeUnit.MILLISECONDS);
         var _ = channel.closeFuture().addListener(_ -> {
             timeout.cancel(false);
             left(visitor);
@@ -101,7 +101,8 @@ private final @Nullable TlsContexts tls;
             oldest = strangers.remove(visitor) ? admitted.add(owner, visitor) : null;
         }
         if (oldest != null) {
-            oldest.expel("the port has more than " + limit + " connections (limits.connections), and this client has the most");
+            oldest.expel("the port has more than " + limit
+                    + " connections (limits.connections), and this client has the most");
         }
     }
 

@@ -1,25 +1,24 @@
 package io.walnut.node.door;
 
-import java.util.Arrays;
-import java.util.List;
-import java.net.ProtocolException;
-import java.util.Queue;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
-import java.util.Locale;
-import java.util.ArrayDeque;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.handler.ssl.NotSslRecordException;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandshakeCompletionEvent;
-import io.grpc.netty.shaded.io.netty.handler.ssl.NotSslRecordException;
+import io.walnut.node.security.RefusedException;
+import java.net.ProtocolException;
 import java.security.cert.X509Certificate;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Queue;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
-import io.walnut.node.security.RefusedException;
-
+import org.jspecify.annotations.Nullable;
 
 /**
  * Starts TLS if the first byte asks for it, and tells the visitor what certificates were shown. A connection in plaintext is let
@@ -98,7 +97,9 @@ final class Handshake extends ChannelDuplexHandler {
 
     private static List<X509Certificate> chain(SslHandler tls) {
         try {
-            return Arrays.stream(tls.engine().getSession().getPeerCertificates()).map(X509Certificate.class::cast).toList();
+            return Arrays.stream(tls.engine().getSession().getPeerCertificates())
+                    .map(X509Certificate.class::cast)
+                    .toList();
         } catch (SSLPeerUnverifiedException e) {
             return List.of();
         }
@@ -109,9 +110,13 @@ final class Handshake extends ChannelDuplexHandler {
         if (failure instanceof NotSslRecordException) {
             return "the other end does not speak TLS; if it is a node, set tls.dir on all nodes";
         }
-        if (text.toLowerCase(Locale.ROOT).matches("(?s).*(unsupported_protocol|protocol_version|client requested protocol).*")) {
+        if (text.toLowerCase(Locale.ROOT)
+                .matches("(?s).*(unsupported_protocol|protocol_version|client requested protocol).*")) {
             return "found an older version of TLS, expected TLS 1.3";
         }
-        return (text.toLowerCase(Locale.ROOT).contains("alert") ? "the other end gave up the handshake, and may not trust this node's certificate: " : "the TLS handshake failed: ") + text;
+        return (text.toLowerCase(Locale.ROOT).contains("alert")
+                        ? "the other end gave up the handshake, and may not trust this node's certificate: "
+                        : "the TLS handshake failed: ")
+                + text;
     }
 }

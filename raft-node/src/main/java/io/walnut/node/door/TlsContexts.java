@@ -1,21 +1,19 @@
 package io.walnut.node.door;
 
-import java.net.Socket;
-import java.io.UncheckedIOException;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
-import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
+import io.grpc.netty.shaded.io.netty.handler.ssl.ApplicationProtocolConfig;
+import io.grpc.netty.shaded.io.netty.handler.ssl.ClientAuth;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContext;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
-import io.grpc.netty.shaded.io.netty.handler.ssl.ClientAuth;
-import io.grpc.netty.shaded.io.netty.handler.ssl.ApplicationProtocolConfig;
-import java.security.cert.X509Certificate;
-import javax.net.ssl.SSLException;
-import io.walnut.node.security.Guard;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
 import io.walnut.node.security.Certificates;
-
+import io.walnut.node.security.Guard;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.X509ExtendedTrustManager;
-
 
 /** Makes TLS 1.3 handlers with the node's current certificate. Thread-safe. */
 final class TlsContexts {
@@ -27,7 +25,11 @@ final class TlsContexts {
 
     TlsContexts(Guard guard, String protocol) {
         this.guard = guard;
-        this.protocol = new ApplicationProtocolConfig(ApplicationProtocolConfig.Protocol.ALPN, ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE, ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT, protocol);
+        this.protocol = new ApplicationProtocolConfig(
+                ApplicationProtocolConfig.Protocol.ALPN,
+                ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
+                ApplicationProtocolConfig.SelectedListenerFailureBehavior.ACCEPT,
+                protocol);
         this.built = build(guard.certificates());
     }
 
@@ -47,12 +49,19 @@ final class TlsContexts {
     }
 
     private Built build(Certificates own) {
-        return new Built(own, context(SslContextBuilder.forServer(own.key(), own.chain()).clientAuth(ClientAuth.OPTIONAL)), context(SslContextBuilder.forClient().keyManager(own.key(), own.chain())));
+        return new Built(
+                own,
+                context(SslContextBuilder.forServer(own.key(), own.chain()).clientAuth(ClientAuth.OPTIONAL)),
+                context(SslContextBuilder.forClient().keyManager(own.key(), own.chain())));
     }
 
     private SslContext context(SslContextBuilder builder) {
         try {
-            return builder.protocols("TLSv1.3").applicationProtocolConfig(protocol).trustManager(new JudgedAfterwards()).endpointIdentificationAlgorithm(null).build();
+            return builder.protocols("TLSv1.3")
+                    .applicationProtocolConfig(protocol)
+                    .trustManager(new JudgedAfterwards())
+                    .endpointIdentificationAlgorithm(null)
+                    .build();
         } catch (SSLException e) {
             throw new UncheckedIOException("cannot set up TLS: " + e.getMessage(), e);
         }
@@ -80,7 +89,6 @@ final class TlsContexts {
 
         @Override
         public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine) {}
-
 
         @Override
         public X509Certificate[] getAcceptedIssuers() {

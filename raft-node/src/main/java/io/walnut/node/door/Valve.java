@@ -1,13 +1,12 @@
 package io.walnut.node.door;
 
-import java.util.concurrent.TimeUnit;
-import java.time.Duration;
-import java.util.concurrent.RejectedExecutionException;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-
+import java.time.Duration;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 
 /** Stops reading a connection: for a pause, and while a stranger has sent more than it needs to say who it is. */
 final class Valve extends ChannelDuplexHandler {
@@ -32,7 +31,14 @@ final class Valve extends ChannelDuplexHandler {
         inThread(() -> {
             if (nanos > 0 && !paused) {
                 paused = true;
-                var _ = channel.eventLoop().schedule(() -> { paused = false; adjust(); }, nanos, TimeUnit.NANOSECONDS);
+                var _ = channel.eventLoop()
+                        .schedule(
+                                () -> {
+                                    paused = false;
+                                    adjust();
+                                },
+                                nanos,
+                                TimeUnit.NANOSECONDS);
             }
             adjust();
         });
@@ -69,7 +75,8 @@ final class Valve extends ChannelDuplexHandler {
         context.fireChannelRead(bytes);
         if (isFull()) {
             adjust();
-            var timeout = context.executor().schedule(visitor::closeIfStranger, DECISION_TIME.toMillis(), TimeUnit.MILLISECONDS);
+            var timeout = context.executor()
+                    .schedule(visitor::closeIfStranger, DECISION_TIME.toMillis(), TimeUnit.MILLISECONDS);
             var _ = channel.closeFuture().addListener(_ -> timeout.cancel(false));
         }
     }

@@ -1,17 +1,16 @@
 package io.walnut.node.door;
 
-import java.util.List;
-import java.util.Objects;
-import java.net.ProtocolException;
-import org.jspecify.annotations.Nullable;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import java.security.cert.X509Certificate;
-import io.walnut.node.security.Principal;
-import io.walnut.node.security.Guard;
 import io.walnut.node.security.Caller;
+import io.walnut.node.security.Guard;
+import io.walnut.node.security.Principal;
 import io.walnut.node.security.RefusedException;
-
+import java.net.ProtocolException;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** One connection, and what its other end has proved. With TLS, it is refused until a handshake says otherwise. Thread-safe. */
 public final class Visitor {
@@ -32,7 +31,10 @@ public final class Visitor {
         this.channel = channel;
         this.address = address;
         this.valve = new Valve(channel, this);
-        this.refusal = door.guard.usesTls() ? new RefusedException("found plaintext, expected TLS 1.3; connect with TLS and the cluster's CA certificate") : null;
+        this.refusal = door.guard.usesTls()
+                ? new RefusedException(
+                        "found plaintext, expected TLS 1.3; connect with TLS and the cluster's CA certificate")
+                : null;
     }
 
     /** Returns the IP address of the other end. */

@@ -1,44 +1,41 @@
 package io.walnut.node.http;
 
-import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
-import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
+import com.codahale.metrics.MetricRegistry;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
-import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
-import java.util.concurrent.TimeUnit;
-import io.walnut.node.door.Visitor;
-import io.walnut.node.door.PortThreads;
-import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
-import io.walnut.node.door.Door;
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
-import io.walnut.node.security.Right;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultFullHttpResponse;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.FullHttpResponse;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpDecoderConfig;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpHeaderNames;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpObject;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpServerCodec;
-import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
-import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpDecoderConfig;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
 import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
-
-import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
-import io.walnut.node.security.Guard;
+import io.walnut.node.door.Door;
+import io.walnut.node.door.PortThreads;
+import io.walnut.node.door.Visitor;
 import io.walnut.node.security.Caller;
+import io.walnut.node.security.Guard;
 import io.walnut.node.security.RefusedException;
-
-import com.codahale.metrics.MetricRegistry;
-import java.net.InetSocketAddress;
+import io.walnut.node.security.Right;
 import java.io.IOException;
-import java.util.Map;
-import java.util.function.Supplier;
-import java.util.function.Predicate;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
-
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * The HTTP port of a node, which serves health probes and metrics. A connection carries one request, which runs in a virtual thread,
@@ -46,7 +43,8 @@ import java.nio.charset.StandardCharsets;
  */
 public final class HttpPort implements AutoCloseable {
     private static final int MAX_HEADER_BYTES = 16 << 10;
-    private static final Map<String, Predicate<Health>> PROBES = Map.of("/livez", Health::live, "/startupz", Health::started, "/readyz", Health::ready);
+    private static final Map<String, Predicate<Health>> PROBES =
+            Map.of("/livez", Health::live, "/startupz", Health::started, "/readyz", Health::ready);
 
     private final Door door;
     private final Supplier<Health> health;
@@ -59,22 +57,38 @@ public final class HttpPort implements AutoCloseable {
      *
      * @param build the labels of {@code walnut_build_info}
      */
-    public HttpPort(InetSocketAddress address, Guard guard, Supplier<Health> health, MetricRegistry metrics, Map<String, String> build) throws IOException {
+    public HttpPort(
+            InetSocketAddress address,
+            Guard guard,
+            Supplier<Health> health,
+            MetricRegistry metrics,
+            Map<String, String> build)
+            throws IOException {
         this.door = new Door(guard, "HTTP", "http/1.1", 0);
         this.health = health;
         this.metrics = Scrape.handler(metrics, build);
         this.threads = new PortThreads("http", 1);
-        ChannelFuture bound = new ServerBootstrap().group(threads.group()).channelFactory(PortThreads::newListener)
+        ChannelFuture bound = new ServerBootstrap()
+                .group(threads.group())
+                .channelFactory(PortThreads::newListener)
                 .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
                 .childHandler(new ChannelInitializer<>() {
                     @Override
                     protected void initChannel(Channel channel) {
-                        channel.pipeline().addLast(new HttpServerCodec(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEADER_BYTES)), new Exchange(door.enter(channel)));
+                        channel.pipeline()
+                                .addLast(
+                                        new HttpServerCodec(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEADER_BYTES)),
+                                        new Exchange(door.enter(channel)));
                     }
-                }).bind(address).awaitUninterruptibly();
+                })
+                .bind(address)
+                .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             threads.close();
-            throw new IOException("cannot open the HTTP port at " + address + ": " + bound.cause().getMessage(), bound.cause());
+            throw new IOException(
+                    "cannot open the HTTP port at " + address + ": "
+                            + bound.cause().getMessage(),
+                    bound.cause());
         }
         listener = bound.channel();
     }
@@ -117,7 +131,9 @@ public final class HttpPort implements AutoCloseable {
 
     private FullHttpResponse answer(Visitor visitor, HttpRequest request) {
         if (!request.decoderResult().isSuccess() || request.protocolVersion().majorVersion() != 1) {
-            return text(HttpResponseStatus.BAD_REQUEST, "expected a request of HTTP/1.1 with at most " + MAX_HEADER_BYTES + " bytes of headers");
+            return text(
+                    HttpResponseStatus.BAD_REQUEST,
+                    "expected a request of HTTP/1.1 with at most " + MAX_HEADER_BYTES + " bytes of headers");
         }
         String path = request.uri().replaceFirst("^https?://[^/]*", "");
         try {
@@ -125,18 +141,25 @@ public final class HttpPort implements AutoCloseable {
             for (var probe : PROBES.entrySet()) {
                 if (path.startsWith(probe.getKey())) {
                     Health now = health.get();
-                    return probe.getValue().test(now) ? text(HttpResponseStatus.OK, "ok") : text(HttpResponseStatus.SERVICE_UNAVAILABLE, now.reason());
+                    return probe.getValue().test(now)
+                            ? text(HttpResponseStatus.OK, "ok")
+                            : text(HttpResponseStatus.SERVICE_UNAVAILABLE, now.reason());
                 }
             }
             if (!path.startsWith("/metrics")) {
-                return text(HttpResponseStatus.NOT_FOUND, "not found; available are /livez, /readyz, /startupz and /metrics");
+                return text(
+                        HttpResponseStatus.NOT_FOUND,
+                        "not found; available are /livez, /readyz, /startupz and /metrics");
             }
             caller.require(Right.METRICS, "");
-            Scrape scrape = new Scrape(request, new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK));
+            Scrape scrape =
+                    new Scrape(request, new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK));
             metrics.handleRequest(scrape);
             return scrape.response();
         } catch (RefusedException e) {
-            FullHttpResponse refusal = text(e.who().isPresent() ? HttpResponseStatus.FORBIDDEN : HttpResponseStatus.UNAUTHORIZED, visitor.refused("an HTTP request", e));
+            FullHttpResponse refusal = text(
+                    e.who().isPresent() ? HttpResponseStatus.FORBIDDEN : HttpResponseStatus.UNAUTHORIZED,
+                    visitor.refused("an HTTP request", e));
             refusal.headers().set(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
             return refusal;
         } catch (IOException | RuntimeException e) {
@@ -145,7 +168,8 @@ public final class HttpPort implements AutoCloseable {
     }
 
     private static FullHttpResponse text(HttpResponseStatus status, String line) {
-        FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, Unpooled.copiedBuffer(line + "\n", StandardCharsets.UTF_8));
+        FullHttpResponse response = new DefaultFullHttpResponse(
+                HttpVersion.HTTP_1_1, status, Unpooled.copiedBuffer(line + "\n", StandardCharsets.UTF_8));
         response.headers().set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8");
         return response;
     }

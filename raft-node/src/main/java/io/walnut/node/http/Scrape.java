@@ -1,29 +1,29 @@
 package io.walnut.node.http;
 
-import java.io.OutputStream;
-import java.util.Map;
-import java.util.Collections;
-import java.io.IOException;
-import java.util.Enumeration;
-import java.util.stream.Stream;
+import com.codahale.metrics.MetricRegistry;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBufOutputStream;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.FullHttpResponse;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.QueryStringDecoder;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBufOutputStream;
 import io.prometheus.metrics.exporter.common.PrometheusHttpExchange;
 import io.prometheus.metrics.exporter.common.PrometheusHttpRequest;
 import io.prometheus.metrics.exporter.common.PrometheusHttpResponse;
 import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
-
-import com.codahale.metrics.MetricRegistry;
 import io.prometheus.metrics.instrumentation.dropwizard.DropwizardExports;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.prometheus.metrics.model.snapshots.InfoSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.Collections;
+import java.util.Enumeration;
+import java.util.Map;
+import java.util.stream.Stream;
 
 /** One request for the metrics. Prometheus's library chooses the format and the compression. */
-record Scrape(HttpRequest request, FullHttpResponse response) implements PrometheusHttpExchange, PrometheusHttpRequest, PrometheusHttpResponse {
+record Scrape(HttpRequest request, FullHttpResponse response)
+        implements PrometheusHttpExchange, PrometheusHttpRequest, PrometheusHttpResponse {
     static PrometheusScrapeHandler handler(MetricRegistry metrics, Map<String, String> build) {
         PrometheusRegistry registry = new PrometheusRegistry();
         registry.register(new DropwizardExports(metrics));
@@ -40,38 +40,57 @@ record Scrape(HttpRequest request, FullHttpResponse response) implements Prometh
         return new PrometheusScrapeHandler(registry);
     }
 
-@Override
-public PrometheusHttpRequest getRequest() {return this;}
+    @Override
+    public PrometheusHttpRequest getRequest() {
+        return this;
+    }
 
-@Override
-public PrometheusHttpResponse getResponse() {return this;}
+    @Override
+    public PrometheusHttpResponse getResponse() {
+        return this;
+    }
 
-@Override
-public String getRequestPath() {return new QueryStringDecoder(request.uri()).path();}
+    @Override
+    public String getRequestPath() {
+        return new QueryStringDecoder(request.uri()).path();
+    }
 
-@Override
-public String getQueryString() {return new QueryStringDecoder(request.uri()).rawQuery();}
+    @Override
+    public String getQueryString() {
+        return new QueryStringDecoder(request.uri()).rawQuery();
+    }
 
-@Override
-public Enumeration<String> getHeaders(String name) {return Collections.enumeration(request.headers().getAll(name));}
+    @Override
+    public Enumeration<String> getHeaders(String name) {
+        return Collections.enumeration(request.headers().getAll(name));
+    }
 
-@Override
-public String getMethod() {return "GET"; // the encoder leaves out the body of an answer to HEAD
-}
+    @Override
+    public String getMethod() {
+        return "GET"; // the encoder leaves out the body of an answer to HEAD
+    }
 
-@Override
-public void setHeader(String name, String value) {response.headers().set(name, value);}
+    @Override
+    public void setHeader(String name, String value) {
+        response.headers().set(name, value);
+    }
 
-@Override
-public OutputStream sendHeadersAndGetBody(int status, int length) {return new ByteBufOutputStream(response.setStatus(HttpResponseStatus.valueOf(status)).content());}
+    @Override
+    public OutputStream sendHeadersAndGetBody(int status, int length) {
+        return new ByteBufOutputStream(
+                response.setStatus(HttpResponseStatus.valueOf(status)).content());
+    }
 
-@Override
-public void handleException(IOException failure) throws IOException {throw failure;}
+    @Override
+    public void handleException(IOException failure) throws IOException {
+        throw failure;
+    }
 
-@Override
-public void handleException(RuntimeException failure) {throw failure;}
+    @Override
+    public void handleException(RuntimeException failure) {
+        throw failure;
+    }
 
-@Override
-public void close() {}
-
+    @Override
+    public void close() {}
 }

@@ -126,7 +126,8 @@ final class GroupStart {
                 options.bindHost().isEmpty()
                         ? new InetSocketAddress(port)
                         : new InetSocketAddress(options.bindHost(), port),
-                options.guard(), interceptors,
+                options.guard(),
+                interceptors,
                 votes);
     }
 

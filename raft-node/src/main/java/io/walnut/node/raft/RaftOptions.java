@@ -1,8 +1,8 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.security.Guard;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.security.Guard;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.WalOptions;
 import java.nio.file.Path;
@@ -45,7 +45,8 @@ public record RaftOptions(
         Snapshots snapshots,
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
-        int listenPort, Guard guard) {
+        int listenPort,
+        Guard guard) {
 
     private static final int KIB = 1024;
     private static final int MIB = 1024 * KIB;
@@ -130,7 +131,9 @@ public record RaftOptions(
                 64L * MIB,
                 new Snapshots(256L * MIB, Duration.ofMinutes(10)),
                 WalObserver.NONE,
-                List.of(), 0, Guard.plaintext(nodeId));
+                List.of(),
+                0,
+                Guard.plaintext(nodeId));
     }
 
     /** Returns this member's entry in {@link #peers}. */
@@ -180,9 +183,11 @@ public record RaftOptions(
         return with(draft -> draft.listenPort = port);
     }
 
-    public RaftOptions withGuard(Guard newGuard) { return with(draft -> draft.guard = newGuard); }
+    public RaftOptions withGuard(Guard newGuard) {
+        return with(draft -> draft.guard = newGuard);
+    }
 
-private RaftOptions with(Consumer<Draft> change) {
+    private RaftOptions with(Consumer<Draft> change) {
         Draft draft = new Draft(this);
         change.accept(draft);
         return new RaftOptions(
@@ -198,7 +203,8 @@ private RaftOptions with(Consumer<Draft> change) {
                 draft.snapshots,
                 draft.walObserver,
                 draft.peerCalls,
-                draft.listenPort, draft.guard);
+                draft.listenPort,
+                draft.guard);
     }
 
     /** A mutable copy of the options that can be changed. */
@@ -211,7 +217,8 @@ private RaftOptions with(Consumer<Draft> change) {
         private Snapshots snapshots;
         private WalObserver walObserver;
         private List<PeerCall.Interceptor> peerCalls;
-        private int listenPort; private Guard guard;
+        private int listenPort;
+        private Guard guard;
 
         Draft(RaftOptions from) {
             bindHost = from.bindHost;
@@ -222,7 +229,8 @@ private RaftOptions with(Consumer<Draft> change) {
             snapshots = from.snapshots;
             walObserver = from.walObserver;
             peerCalls = from.peerCalls;
-            listenPort = from.listenPort; guard = from.guard;
+            listenPort = from.listenPort;
+            guard = from.guard;
         }
     }
 }

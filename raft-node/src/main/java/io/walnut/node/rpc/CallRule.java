@@ -1,34 +1,32 @@
 package io.walnut.node.rpc;
 
-import java.util.Map;
-import java.util.function.Predicate;
-import java.util.stream.Collectors;
-import java.util.List;
-import java.util.function.Function;
-import java.util.stream.Stream;
-import io.walnut.node.security.Right;
-
 import io.grpc.MethodDescriptor;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
-import io.walnut.protocol.v1.LogServiceGrpc;
-import io.walnut.protocol.v1.ClusterServiceGrpc;
-import io.walnut.protocol.v1.AppendAllRequest;
-import io.walnut.protocol.v1.DescribeLogRequest;
-import io.walnut.protocol.v1.SealLogRequest;
-import io.walnut.protocol.v1.TrimLogRequest;
-import io.walnut.protocol.v1.DeleteLogRequest;
+import io.walnut.node.security.Right;
 import io.walnut.protocol.v1.AlterLogRequest;
-import io.walnut.protocol.v1.FenceLogRequest;
-import io.walnut.protocol.v1.CompactLogRequest;
+import io.walnut.protocol.v1.AppendAllRequest;
+import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CommitCursorRequest;
-import io.walnut.protocol.v1.LeaseCursorRequest;
-import io.walnut.protocol.v1.OpenProducerRequest;
-import io.walnut.protocol.v1.ResolveProducerRequest;
+import io.walnut.protocol.v1.CompactLogRequest;
+import io.walnut.protocol.v1.DeleteLogRequest;
+import io.walnut.protocol.v1.DescribeLogRequest;
+import io.walnut.protocol.v1.FenceLogRequest;
 import io.walnut.protocol.v1.FindOffsetRequest;
+import io.walnut.protocol.v1.LeaseCursorRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.OpenProducerRequest;
 import io.walnut.protocol.v1.ReadRequest;
+import io.walnut.protocol.v1.ResolveProducerRequest;
+import io.walnut.protocol.v1.SealLogRequest;
 import io.walnut.protocol.v1.TailRequest;
-
+import io.walnut.protocol.v1.TrimLogRequest;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The rights that one gRPC call needs. A server with a call that has no rule does not start.
@@ -41,38 +39,39 @@ record CallRule<Q>(MethodDescriptor<Q, ?> method, boolean open, Function<Q, List
     record Need(Right right, String log) {}
 
     private static final Map<String, CallRule<?>> ALL = Stream.<CallRule<?>>of(
-            change(LogServiceGrpc.getCreateLogMethod(), Right.CREATE, LogService::nameOf),
-change(LogServiceGrpc.getAlterLogMethod(), Right.ALTER, AlterLogRequest::getName),
-change(LogServiceGrpc.getSealLogMethod(), Right.ALTER, SealLogRequest::getName),
-change(LogServiceGrpc.getCompactLogMethod(), Right.ALTER, CompactLogRequest::getName),
-change(LogServiceGrpc.getTrimLogMethod(), Right.TRIM, TrimLogRequest::getName),
-change(LogServiceGrpc.getDeleteLogMethod(), Right.DELETE, DeleteLogRequest::getName),
-change(LogServiceGrpc.getFenceLogMethod(), Right.APPEND, FenceLogRequest::getName),
-
-            onLog(LogServiceGrpc.getAppendMethod(), Right.APPEND, Appends::logOf),
-            onLog(LogServiceGrpc.getAppendStreamMethod(), Right.APPEND, Appends::logOf),
-            new CallRule<>(LogServiceGrpc.getAppendAllMethod(), false, CallRule::needsOfAll, _ -> false),
-            onLog(LogServiceGrpc.getOpenProducerMethod(), Right.APPEND, OpenProducerRequest::getLog).auditedIf(OpenProducerRequest::getRemove),
-            onLog(LogServiceGrpc.getCommitCursorMethod(), Right.CONSUME, CommitCursorRequest::getLog).auditedIf(CommitCursorRequest::getRemove),
-onLog(LogServiceGrpc.getResolveProducerMethod(), Right.APPEND, ResolveProducerRequest::getLog),
-onLog(LogServiceGrpc.getLeaseCursorMethod(), Right.CONSUME, LeaseCursorRequest::getLog),
-onLog(LogServiceGrpc.getFindOffsetMethod(), Right.READ, FindOffsetRequest::getLog),
-onLog(LogServiceGrpc.getReadMethod(), Right.READ, ReadRequest::getLog),
-onLog(LogServiceGrpc.getTailMethod(), Right.READ, TailRequest::getLog),
-
-            onLog(LogServiceGrpc.getDescribeLogMethod(), Right.DESCRIBE, DescribeLogRequest::getName),
-            onNode(LogServiceGrpc.getListLogsMethod(), false), // lists only what the caller may describe
-            onNode(ClusterServiceGrpc.getStatusMethod(), false),
-            onNode(ServerReflectionGrpc.getServerReflectionInfoMethod(), false),
-            onNode(HealthGrpc.getCheckMethod(), true),
-            onNode(HealthGrpc.getWatchMethod(), true))
-        .collect(Collectors.toUnmodifiableMap(rule -> rule.method.getFullMethodName(), Function.identity()));
+                    change(LogServiceGrpc.getCreateLogMethod(), Right.CREATE, LogService::nameOf),
+                    change(LogServiceGrpc.getAlterLogMethod(), Right.ALTER, AlterLogRequest::getName),
+                    change(LogServiceGrpc.getSealLogMethod(), Right.ALTER, SealLogRequest::getName),
+                    change(LogServiceGrpc.getCompactLogMethod(), Right.ALTER, CompactLogRequest::getName),
+                    change(LogServiceGrpc.getTrimLogMethod(), Right.TRIM, TrimLogRequest::getName),
+                    change(LogServiceGrpc.getDeleteLogMethod(), Right.DELETE, DeleteLogRequest::getName),
+                    change(LogServiceGrpc.getFenceLogMethod(), Right.APPEND, FenceLogRequest::getName),
+                    onLog(LogServiceGrpc.getAppendMethod(), Right.APPEND, Appends::logOf),
+                    onLog(LogServiceGrpc.getAppendStreamMethod(), Right.APPEND, Appends::logOf),
+                    new CallRule<>(LogServiceGrpc.getAppendAllMethod(), false, CallRule::needsOfAll, _ -> false),
+                    onLog(LogServiceGrpc.getOpenProducerMethod(), Right.APPEND, OpenProducerRequest::getLog)
+                            .auditedIf(OpenProducerRequest::getRemove),
+                    onLog(LogServiceGrpc.getCommitCursorMethod(), Right.CONSUME, CommitCursorRequest::getLog)
+                            .auditedIf(CommitCursorRequest::getRemove),
+                    onLog(LogServiceGrpc.getResolveProducerMethod(), Right.APPEND, ResolveProducerRequest::getLog),
+                    onLog(LogServiceGrpc.getLeaseCursorMethod(), Right.CONSUME, LeaseCursorRequest::getLog),
+                    onLog(LogServiceGrpc.getFindOffsetMethod(), Right.READ, FindOffsetRequest::getLog),
+                    onLog(LogServiceGrpc.getReadMethod(), Right.READ, ReadRequest::getLog),
+                    onLog(LogServiceGrpc.getTailMethod(), Right.READ, TailRequest::getLog),
+                    onLog(LogServiceGrpc.getDescribeLogMethod(), Right.DESCRIBE, DescribeLogRequest::getName),
+                    onNode(LogServiceGrpc.getListLogsMethod(), false), // lists only what the caller may describe
+                    onNode(ClusterServiceGrpc.getStatusMethod(), false),
+                    onNode(ServerReflectionGrpc.getServerReflectionInfoMethod(), false),
+                    onNode(HealthGrpc.getCheckMethod(), true),
+                    onNode(HealthGrpc.getWatchMethod(), true))
+            .collect(Collectors.toUnmodifiableMap(rule -> rule.method.getFullMethodName(), Function.identity()));
 
     @SuppressWarnings("unchecked") // the name of a method determines its types
     static <Q> CallRule<Q> of(MethodDescriptor<Q, ?> method) {
         CallRule<?> rule = ALL.get(method.getFullMethodName());
         if (rule == null) {
-            throw new IllegalStateException(method.getFullMethodName() + " has no rule; say in CallRule which rights it needs");
+            throw new IllegalStateException(
+                    method.getFullMethodName() + " has no rule; say in CallRule which rights it needs");
         }
         return (CallRule<Q>) rule;
     }
@@ -94,7 +93,9 @@ onLog(LogServiceGrpc.getTailMethod(), Right.READ, TailRequest::getLog),
     }
 
     private static List<Need> needsOfAll(AppendAllRequest request) {
-        return Stream.concat(request.getAppendsList().stream().map(append -> new Need(Right.APPEND, Appends.logOf(append))),
-                request.getMovesList().stream().map(move -> new Need(Right.CONSUME, move.getLog()))).toList();
+        return Stream.concat(
+                        request.getAppendsList().stream().map(append -> new Need(Right.APPEND, Appends.logOf(append))),
+                        request.getMovesList().stream().map(move -> new Need(Right.CONSUME, move.getLog())))
+                .toList();
     }
 }

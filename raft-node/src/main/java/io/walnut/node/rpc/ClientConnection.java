@@ -1,28 +1,26 @@
 package io.walnut.node.rpc;
 
-import java.util.concurrent.atomic.AtomicLong;
-import io.walnut.node.door.Visitor;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Objects;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
-import java.util.concurrent.atomic.AtomicBoolean;
-import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
-import io.walnut.node.security.RefusedException;
-
 import io.grpc.Attributes;
 import io.grpc.Context;
 import io.grpc.ServerCall;
 import io.grpc.ServerStreamTracer;
 import io.grpc.Status;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Exception;
+import io.walnut.node.door.Visitor;
+import io.walnut.node.security.RefusedException;
 import io.walnut.protocol.v1.ErrorCode;
-
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Counts the calls of one connection, and the memory that they hold: requests that are incomplete or wait, and answers that the client
@@ -61,7 +59,12 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     void begin(ServerCall<?, ?> call) throws RequestException {
         int limit = visitor.isStranger() ? ClientPort.STRANGER_CALLS : port.mostCalls;
         if (calls.size() >= limit) {
-            throw RequestException.of(ErrorCode.ERROR_CODE_OVERLOADED, visitor.refused(GuardedCall.nameOf(call), new RefusedException("the connection has " + limit + " open calls (limits.connection-calls); end some, or open another connection")));
+            throw RequestException.of(
+                    ErrorCode.ERROR_CODE_OVERLOADED,
+                    visitor.refused(
+                            GuardedCall.nameOf(call),
+                            new RefusedException("the connection has " + limit
+                                    + " open calls (limits.connection-calls); end some, or open another connection")));
         }
         CALL.get().join(this, call);
         grew(BYTES_PER_CALL);
@@ -97,7 +100,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         weighing.set(false);
         unweighed.set(0);
         long before = weight;
-        weight = channel.isOpen() ? unread() + calls.stream().mapToLong(Call::weight).sum() : 0;
+        weight = channel.isOpen()
+                ? unread() + calls.stream().mapToLong(Call::weight).sum()
+                : 0;
         port.weighed(this, weight - before);
     }
 

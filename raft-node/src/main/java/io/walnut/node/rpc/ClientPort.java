@@ -1,37 +1,34 @@
 package io.walnut.node.rpc;
 
-import java.net.InetSocketAddress;
-import java.util.concurrent.TimeUnit;
-import io.walnut.node.door.PortThreads;
-import java.util.Map;
-import io.walnut.node.door.Door;
-import java.util.concurrent.atomic.AtomicLong;
-import java.net.SocketAddress;
-import java.util.Arrays;
-import io.walnut.node.metrics.NodeMetrics;
-import java.util.Comparator;
-import io.walnut.node.config.SecurityConfig;
-import java.util.List;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Objects;
-import io.walnut.node.security.Right;
-import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
-import io.walnut.node.security.Guard;
-import io.walnut.node.security.Caller;
-import io.walnut.node.security.RefusedException;
-
 import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
 import io.grpc.ServerStreamTracer;
 import io.grpc.ServerTransportFilter;
-
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
-
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
+import io.walnut.node.config.SecurityConfig;
+import io.walnut.node.door.Door;
+import io.walnut.node.door.PortThreads;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Guard;
+import io.walnut.node.security.RefusedException;
+import io.walnut.node.security.Right;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link Door} does the TLS. Thread-safe. */
 final class ClientPort extends ServerTransportFilter implements AutoCloseable {
@@ -80,7 +77,8 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
                 })
                 .maxInboundMessageSize(MAX_MESSAGE_BYTES)
                 .maxInboundMetadataSize(MAX_HEADER_BYTES)
-                .maxConcurrentCallsPerConnection(2 * mostCalls) // clients would wait silently at this limit, so ours comes first
+                .maxConcurrentCallsPerConnection(
+                        2 * mostCalls) // clients would wait silently at this limit, so ours comes first
                 .maxRstFramesPerWindow(Math.max(50_000, 2 * mostCalls), 10)
                 .flowControlWindow(FLOW_WINDOW_BYTES)
                 .permitKeepAliveTime(5, TimeUnit.SECONDS)
@@ -114,15 +112,17 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
             // The earlier one was reset, but may still hand calls to gRPC. They must not get the identity of this one.
             throw new IllegalStateException("two connections have the addresses " + ends);
         }
-        var _ = channel.closeFuture().addListener(_ -> channel.eventLoop().execute(() -> {
-            connections.remove(ends);
-            connection.weighSoon();
-        }));
+        var _ = channel.closeFuture()
+                .addListener(_ -> channel.eventLoop().execute(() -> {
+                    connections.remove(ends);
+                    connection.weighSoon();
+                }));
     }
 
     @Override
     public Attributes transportReady(Attributes socket) {
-        ClientConnection connection = Objects.requireNonNull(connections.get(Arrays.asList(socket.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR), socket.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR))));
+        ClientConnection connection = Objects.requireNonNull(connections.get(Arrays.asList(
+                socket.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR), socket.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR))));
         try {
             Caller caller = connection.visitor.identify(null);
             caller.require(Right.STATUS, "");
@@ -138,10 +138,14 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         if (weight.addAndGet(growth) <= mostBytes) {
             return;
         }
-        connections.values().stream().filter(other -> other.weight() > connection.weight()).max(Comparator.comparingLong(ClientConnection::weight))
+        connections.values().stream()
+                .filter(other -> other.weight() > connection.weight())
+                .max(Comparator.comparingLong(ClientConnection::weight))
                 .ifPresentOrElse(ClientConnection::weighSoon, () -> {
                     if (connection.weight() > 0) {
-                        connection.visitor.expel("waiting requests and unread answers take more than " + (mostBytes >> 20) + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
+                        connection.visitor.expel(
+                                "waiting requests and unread answers take more than " + (mostBytes >> 20)
+                                        + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
                     }
                 });
     }

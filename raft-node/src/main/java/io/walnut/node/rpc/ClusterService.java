@@ -1,7 +1,7 @@
 package io.walnut.node.rpc;
 
-import io.walnut.node.security.Right;
 import io.grpc.stub.StreamObserver;
+import io.walnut.node.security.Right;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StatusResponse;
@@ -17,10 +17,14 @@ final class ClusterService extends ClusterServiceGrpc.ClusterServiceImplBase {
     @Override
     public void status(StatusRequest request, StreamObserver<StatusResponse> client) {
         StatusResponse.Builder status = logs.status().toBuilder();
- if (status.hasDisk() && !GuardedCall.caller().map(caller -> caller.may(Right.DESCRIBE, status.getDisk().getOldestLog())).orElse(true)) {
-   status.getDiskBuilder().clearOldestLog();
- }
- client.onNext(status.build());
+        if (status.hasDisk()
+                && !GuardedCall.caller()
+                        .map(caller ->
+                                caller.may(Right.DESCRIBE, status.getDisk().getOldestLog()))
+                        .orElse(true)) {
+            status.getDiskBuilder().clearOldestLog();
+        }
+        client.onNext(status.build());
         client.onCompleted();
     }
 }

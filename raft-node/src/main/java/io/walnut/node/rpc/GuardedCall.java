@@ -1,17 +1,7 @@
 package io.walnut.node.rpc;
 
-import java.util.concurrent.CompletionException;
-import java.util.ArrayList;
-import io.walnut.node.door.Visitor;
-import java.util.List;
-import io.walnut.node.security.AuditLog;
-import java.util.Optional;
-import org.jspecify.annotations.Nullable;
-import java.util.Locale;
-import io.walnut.node.security.Right;
-import io.walnut.node.security.Caller;
-import io.walnut.node.security.RefusedException;
-
+import com.google.protobuf.Message;
+import com.google.protobuf.TextFormat;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall;
@@ -24,20 +14,29 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.ServiceDescriptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import com.google.protobuf.Message;
-import com.google.protobuf.TextFormat;
+import io.walnut.node.door.Visitor;
+import io.walnut.node.security.AuditLog;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.RefusedException;
+import io.walnut.node.security.Right;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
-
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
 
 /** Holds one call to its {@link CallRule}: at its start, for each request, and for each message of a read. */
 final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServerCall<Q, A> {
     /** Not set for calls inside the process, which may do everything. */
     private static final Context.Key<Caller> CALLER = Context.key("caller");
 
-    private static final Metadata.Key<String> AUTHORIZATION = Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
+    private static final Metadata.Key<String> AUTHORIZATION =
+            Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
-private static final int MOST_AUDITED_BYTES = 4096;
+    private static final int MOST_AUDITED_BYTES = 4096;
 
     private final CallRule<Q> rule;
     private final Visitor visitor;
@@ -49,7 +48,8 @@ private static final int MOST_AUDITED_BYTES = 4096;
     private volatile @Nullable Message audited;
     private volatile @Nullable RequestException refusal;
 
-    private GuardedCall(ServerCall<Q, A> call, CallRule<Q> rule, Visitor visitor, Caller caller, AuditLog audit, Errors errors) {
+    private GuardedCall(
+            ServerCall<Q, A> call, CallRule<Q> rule, Visitor visitor, Caller caller, AuditLog audit, Errors errors) {
         super(call);
         this.rule = rule;
         this.visitor = visitor;
@@ -67,38 +67,53 @@ private static final int MOST_AUDITED_BYTES = 4096;
     static ServerServiceDefinition guard(ServerServiceDefinition service, AuditLog audit, Errors errors) {
         List<ServerMethodDefinition<?, ?>> methods = new ArrayList<>();
         service.getMethods().forEach(method -> methods.add(guard(method, audit, errors)));
-        var descriptor = ServiceDescriptor.newBuilder(service.getServiceDescriptor().getName()).setSchemaDescriptor(service.getServiceDescriptor().getSchemaDescriptor());
+        var descriptor = ServiceDescriptor.newBuilder(
+                        service.getServiceDescriptor().getName())
+                .setSchemaDescriptor(service.getServiceDescriptor().getSchemaDescriptor());
         methods.forEach(method -> descriptor.addMethod(method.getMethodDescriptor()));
         var guarded = ServerServiceDefinition.builder(descriptor.build());
         methods.forEach(guarded::addMethod);
         return guarded.build();
     }
 
-    private static <Q, A> ServerMethodDefinition<Q, A> guard(ServerMethodDefinition<Q, A> plain, AuditLog audit, Errors errors) {
+    private static <Q, A> ServerMethodDefinition<Q, A> guard(
+            ServerMethodDefinition<Q, A> plain, AuditLog audit, Errors errors) {
         MethodDescriptor<Q, A> method = plain.getMethodDescriptor();
         CallRule<Q> rule = CallRule.of(method);
-        return ServerMethodDefinition.create(method.toBuilder().setRequestMarshaller(new RequestParser<>(method.getRequestMarshaller())).build(), (call, headers) -> {
-            ClientConnection connection = ClientConnection.of(call);
-            try {
-                Caller caller = connection.visitor.identify(headers.get(AUTHORIZATION));
-                if (!rule.open()) {
-                    caller.require(Right.STATUS, "");
-                    connection.visitor.admit(caller.who());
-                }
-                connection.begin(call);
-                var guarded = new GuardedCall<>(call, rule, connection.visitor, caller, audit, errors);
-                return guarded.new Requests(Contexts.interceptCall(Context.current().withValue(CALLER, caller), guarded, headers, plain.getServerCallHandler()));
-            } catch (RefusedException e) {
-                end(call, errors.status(refused(connection.visitor, call, e)));
-            } catch (RequestException e) {
-                end(call, errors.status(e));
-            }
-            return new ServerCall.Listener<>() {};
-        });
+        return ServerMethodDefinition.create(
+                method.toBuilder()
+                        .setRequestMarshaller(new RequestParser<>(method.getRequestMarshaller()))
+                        .build(),
+                (call, headers) -> {
+                    ClientConnection connection = ClientConnection.of(call);
+                    try {
+                        Caller caller = connection.visitor.identify(headers.get(AUTHORIZATION));
+                        if (!rule.open()) {
+                            caller.require(Right.STATUS, "");
+                            connection.visitor.admit(caller.who());
+                        }
+                        connection.begin(call);
+                        var guarded = new GuardedCall<>(call, rule, connection.visitor, caller, audit, errors);
+                        return guarded.new Requests(Contexts.interceptCall(
+                                Context.current().withValue(CALLER, caller),
+                                guarded,
+                                headers,
+                                plain.getServerCallHandler()));
+                    } catch (RefusedException e) {
+                        end(call, errors.status(refused(connection.visitor, call, e)));
+                    } catch (RequestException e) {
+                        end(call, errors.status(e));
+                    }
+                    return new ServerCall.Listener<>() {};
+                });
     }
 
     private static RequestException refused(Visitor visitor, ServerCall<?, ?> call, RefusedException reason) {
-        return RequestException.of(reason.who().isPresent() ? ErrorCode.ERROR_CODE_PERMISSION_DENIED : ErrorCode.ERROR_CODE_UNAUTHENTICATED, visitor.refused(nameOf(call), reason));
+        return RequestException.of(
+                reason.who().isPresent()
+                        ? ErrorCode.ERROR_CODE_PERMISSION_DENIED
+                        : ErrorCode.ERROR_CODE_UNAUTHENTICATED,
+                visitor.refused(nameOf(call), reason));
     }
 
     static String nameOf(ServerCall<?, ?> call) {
@@ -111,7 +126,9 @@ private static final int MOST_AUDITED_BYTES = 4096;
 
     private void check() throws RequestException {
         if (caller.hasLapsed()) {
-            throw RequestException.of(ErrorCode.ERROR_CODE_UNAVAILABLE, "the access token with which this call began is no longer valid; call again with the current one");
+            throw RequestException.of(
+                    ErrorCode.ERROR_CODE_UNAVAILABLE,
+                    "the access token with which this call began is no longer valid; call again with the current one");
         }
         try {
             for (CallRule.Need need : needs) {
@@ -140,8 +157,21 @@ private static final int MOST_AUDITED_BYTES = 4096;
         if (request != null) {
             ErrorDetail error = trailers.get(Errors.TRAILER);
             if (error == null || error.getCode() != ErrorCode.ERROR_CODE_NOT_LEADER) {
-                String outcome = error == null ? status.getCode().name() : error.getCode().name().replace("ERROR_CODE_", "");
-                audit.changed(caller.who(), visitor.address(), nameOf(this), needs.getFirst().log(), request.getSerializedSize() > MOST_AUDITED_BYTES ? "(too long)" : TextFormat.printer().emittingSingleLine(true).printToString(request).strip(), outcome.toLowerCase(Locale.ROOT));
+                String outcome = error == null
+                        ? status.getCode().name()
+                        : error.getCode().name().replace("ERROR_CODE_", "");
+                audit.changed(
+                        caller.who(),
+                        visitor.address(),
+                        nameOf(this),
+                        needs.getFirst().log(),
+                        request.getSerializedSize() > MOST_AUDITED_BYTES
+                                ? "(too long)"
+                                : TextFormat.printer()
+                                        .emittingSingleLine(true)
+                                        .printToString(request)
+                                        .strip(),
+                        outcome.toLowerCase(Locale.ROOT));
             }
         }
         RequestException refused = refusal;
@@ -165,7 +195,8 @@ private static final int MOST_AUDITED_BYTES = 4096;
             }
             try {
                 if (request == null) {
-                    throw RequestException.invalid(visitor.refused(nameOf(GuardedCall.this), new RefusedException(RequestParser.EXPECTED)));
+                    throw RequestException.invalid(
+                            visitor.refused(nameOf(GuardedCall.this), new RefusedException(RequestParser.EXPECTED)));
                 }
                 needs = rule.needs().apply(request);
                 check();

@@ -1,14 +1,14 @@
 package io.walnut.node.rpc;
 
-import java.util.ArrayList;
-import java.util.List;
-import io.walnut.node.security.Scope;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.security.Scope;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.Freshness;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -121,17 +121,20 @@ final class LogLookup {
     }
 
     /** Lists the logs that the current caller may see. */
- List<LogInfo> list(String prefix, String after, int limit) {
-   List<LogInfo> found = new ArrayList<>();
-   for (Scope scope : GuardedCall.caller().map(caller -> caller.visible(prefix)).orElse(List.of(new Scope(prefix, true)))) {
-      if (found.size() < limit) {
-        logs.list(scope.name(), after, scope.isPrefix() ? limit - found.size() : 1).stream().filter(log -> scope.contains(log.name())).forEach(found::add);
-      }
-   }
-   return found;
- }
+    List<LogInfo> list(String prefix, String after, int limit) {
+        List<LogInfo> found = new ArrayList<>();
+        for (Scope scope :
+                GuardedCall.caller().map(caller -> caller.visible(prefix)).orElse(List.of(new Scope(prefix, true)))) {
+            if (found.size() < limit) {
+                logs.list(scope.name(), after, scope.isPrefix() ? limit - found.size() : 1).stream()
+                        .filter(log -> scope.contains(log.name()))
+                        .forEach(found::add);
+            }
+        }
+        return found;
+    }
 
- static void checkOffset(long offset) throws RequestException {
+    static void checkOffset(long offset) throws RequestException {
         if (offset < 0) {
             throw RequestException.invalid(
                     "offset " + Long.toUnsignedString(offset) + " exceeds the largest offset, " + Long.MAX_VALUE);

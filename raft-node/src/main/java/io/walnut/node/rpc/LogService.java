@@ -109,9 +109,11 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         });
     }
 
-    static String nameOf(CreateLogRequest request) { return request.getName().isEmpty() ? request.getGuardedName() : request.getName(); }
+    static String nameOf(CreateLogRequest request) {
+        return request.getName().isEmpty() ? request.getGuardedName() : request.getName();
+    }
 
-@Override
+    @Override
     public void describeLog(DescribeLogRequest request, StreamObserver<DescribeLogResponse> client) {
         answer(client, () -> {
             LogInfo log = lookup.find(request.getName(), Command.ANY_LOG, request.getConsistency());

@@ -1,7 +1,5 @@
 package io.walnut.node.rpc;
 
-import io.walnut.node.security.Caller;
-import io.walnut.node.security.Principal;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.Grpc;
@@ -12,6 +10,8 @@ import io.grpc.ServerInterceptor;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.logs.Quota;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Principal;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.wal.logs.LogInfo;
@@ -58,10 +58,12 @@ final class Quotas implements ServerInterceptor {
         }
         String id = headers.get(HEADER);
         // A client that has proved its name cannot escape its quota under another.
- Principal who = GuardedCall.caller().map(Caller::who).orElse(Principal.ANYONE);
- String client = !who.equals(Principal.ANYONE) ? who.toString() : id != null && ID.matcher(id).matches()
-                ? id
-                : String.valueOf(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
+        Principal who = GuardedCall.caller().map(Caller::who).orElse(Principal.ANYONE);
+        String client = !who.equals(Principal.ANYONE)
+                ? who.toString()
+                : id != null && ID.matcher(id).matches()
+                        ? id
+                        : String.valueOf(call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
         return Contexts.interceptCall(Context.current().withValue(CLIENT, client), call, headers, next);
     }
 

@@ -1,20 +1,18 @@
 package io.walnut.node.rpc;
 
-import java.io.IOException;
-import java.util.Objects;
-import java.io.DataInputStream;
-import java.io.InputStream;
-import org.jspecify.annotations.Nullable;
-
-import io.grpc.KnownLength;
-import io.grpc.MethodDescriptor;
-import io.grpc.StatusRuntimeException;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Descriptors;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
-
+import io.grpc.KnownLength;
+import io.grpc.MethodDescriptor;
+import io.grpc.StatusRuntimeException;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses requests in bounded memory: two bytes on the wire can become an object of a hundred, so the fields are counted first. The
@@ -24,7 +22,8 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<Q> {
     /** Enough for the largest AppendAll. */
     static final int MOST_FIELDS = 65_536;
 
-    static final String EXPECTED = "the request is malformed; expected the Protobuf message of this call, with at most " + MOST_FIELDS + " fields in all";
+    static final String EXPECTED = "the request is malformed; expected the Protobuf message of this call, with at most "
+            + MOST_FIELDS + " fields in all";
 
     private final MethodDescriptor.PrototypeMarshaller<Q> generated;
     private final Message prototype;
@@ -66,11 +65,15 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<Q> {
         int fields = before;
         for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
             int form = WireFormat.getTagWireType(tag);
-            if (++fields > MOST_FIELDS || form == WireFormat.WIRETYPE_START_GROUP || form == WireFormat.WIRETYPE_END_GROUP) {
+            if (++fields > MOST_FIELDS
+                    || form == WireFormat.WIRETYPE_START_GROUP
+                    || form == WireFormat.WIRETYPE_END_GROUP) {
                 throw new IOException(EXPECTED);
             }
             Descriptors.FieldDescriptor field = type.findFieldByNumber(WireFormat.getTagFieldNumber(tag));
-            if (form == WireFormat.WIRETYPE_LENGTH_DELIMITED && field != null && field.getType() == Descriptors.FieldDescriptor.Type.MESSAGE) {
+            if (form == WireFormat.WIRETYPE_LENGTH_DELIMITED
+                    && field != null
+                    && field.getType() == Descriptors.FieldDescriptor.Type.MESSAGE) {
                 int outer = in.pushLimit(in.readRawVarint32());
                 fields = count(in, field.getMessageType(), fields);
                 in.popLimit(outer);

@@ -1,14 +1,11 @@
 package io.walnut.node.rpc;
 
-import java.util.stream.Stream;
-import io.walnut.node.security.Guard;
-import org.jspecify.annotations.Nullable;
-import io.grpc.ServerInterceptors;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallExecutorSupplier;
+import io.grpc.ServerInterceptors;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
@@ -17,6 +14,7 @@ import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.security.Guard;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -26,29 +24,43 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The client port of a node, with the log and cluster services, health checks and reflection. Thread-safe. */
 public final class RpcServer implements AutoCloseable {
     private static final Duration GOODBYE = Duration.ofMillis(200);
 
-/** Null inside one process. */
-private final @Nullable ClientPort port;
+    /** Null inside one process. */
+    private final @Nullable ClientPort port;
 
-private final Server server;
+    private final Server server;
     private final LogService logService;
     private final HealthStatusManager health = new HealthStatusManager();
     private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
 
-    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable ClientPort port) { this.port = port;
+    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable ClientPort port) {
+        this.port = port;
         Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
         Quotas quotas = new Quotas(config.quota(), metrics);
         boolean hasSockets = port != null;
         this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);
-        ServerBuilder<?> transport = port == null ? InProcessServerBuilder.forName(InProcessServerBuilder.generateName()) : port.builder(new InetSocketAddress(config.bindHost(), config.ports().client()));
- Stream.of(ServerInterceptors.intercept(logService, quotas), new ClusterService(logs).bindService(), health.getHealthService().bindService(), ProtoReflectionServiceV1.newInstance().bindService())
-   .forEach(service -> transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
- this.server = transport.directExecutor().callExecutor(new CallThreads(hasSockets)).build();
-serving(false);
+        ServerBuilder<?> transport = port == null
+                ? InProcessServerBuilder.forName(InProcessServerBuilder.generateName())
+                : port.builder(
+                        new InetSocketAddress(config.bindHost(), config.ports().client()));
+        Stream.of(
+                        ServerInterceptors.intercept(logService, quotas),
+                        new ClusterService(logs).bindService(),
+                        health.getHealthService().bindService(),
+                        ProtoReflectionServiceV1.newInstance().bindService())
+                .forEach(service ->
+                        transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
+        this.server = transport
+                .directExecutor()
+                .callExecutor(new CallThreads(hasSockets))
+                .build();
+        serving(false);
     }
 
     /** Streams of appends never block, and stay in the thread of their socket. Other calls get a virtual thread. */
@@ -73,19 +85,21 @@ serving(false);
      *
      * @throws IOException if the port cannot be bound; the message names it
      */
-    public static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard) throws IOException {
- // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
- return start(config, logs, metrics, guard, Runtime.getRuntime().maxMemory() / 2);
- }
+    public static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard)
+            throws IOException {
+        // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
+        return start(config, logs, metrics, guard, Runtime.getRuntime().maxMemory() / 2);
+    }
 
- static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, long callBytes) throws IOException {
- return started(new RpcServer(config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics)));
- }
-
-/** Starts a server without a port, which only {@link #inProcessClient} can reach. */
-    public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
+    static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, long callBytes)
+            throws IOException {
         return started(new RpcServer(
-                config, logs, metrics, Guard.plaintext(config.nodeId()), null));
+                config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics)));
+    }
+
+    /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
+    public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
+        return started(new RpcServer(config, logs, metrics, Guard.plaintext(config.nodeId()), null));
     }
 
     /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */
@@ -132,9 +146,13 @@ serving(false);
         logService.close();
         server.shutdownNow();
         if (port != null) {
- try { server.awaitTermination(GOODBYE.toMillis(), TimeUnit.MILLISECONDS); } catch (InterruptedException e) { Thread.currentThread().interrupt(); }
- port.close();
- }
- handlers.shutdown();
+            try {
+                server.awaitTermination(GOODBYE.toMillis(), TimeUnit.MILLISECONDS);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+            port.close();
+        }
+        handlers.shutdown();
     }
 }

@@ -1,34 +1,34 @@
 package io.walnut.node.security;
 
-import java.nio.file.InvalidPathException;
-import java.util.Collection;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.function.UnaryOperator;
-import java.util.HashSet;
-import java.util.List;
-import java.io.IOException;
-import java.util.LinkedHashMap;
-import java.nio.file.Path;
-import java.util.Objects;
-import java.util.HashMap;
-import io.walnut.wal.logs.LogName;
-import java.util.Set;
-import java.util.Locale;
-import java.util.EnumSet;
-import java.util.Arrays;
-import java.math.BigInteger;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.Found;
 import io.walnut.node.config.YamlFile;
-import io.walnut.node.config.ConfigException;
-
+import io.walnut.wal.logs.LogName;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Parses the access file, which SECURITY.md describes. */
 final class AccessFile {
     /** An entry, and a field of it. A list of values may also be a single value. */
-    private static final Pattern KEY = Pattern.compile("(rights\\[\\d+]|tokens\\[\\d+]|jwt|revoked)(?:\\.([\\w-]+))?(?:\\[\\d+])?");
+    private static final Pattern KEY =
+            Pattern.compile("((?:rights|tokens|revoked)\\[\\d+]|jwt|revoked)(?:\\.([\\w-]+))?(?:\\[\\d+])?");
 
     private static final String SERIAL = "serial:";
 
@@ -41,8 +41,14 @@ final class AccessFile {
         Entry with(String... known) throws ConfigException {
             for (var field : fields.entrySet()) {
                 if (!List.of(known).contains(field.getKey())) {
-                    throw error(field.getValue().getFirst(), name + ": found " + (field.getKey().isEmpty() ? "a value" : "the key '" + field.getKey() + "'")
-                            + ", expected " + (known[0].isEmpty() ? "a list of values" : "the keys " + String.join(", ", known)));
+                    throw error(
+                            field.getValue().getFirst(),
+                            name + ": found "
+                                    + (field.getKey().isEmpty() ? "a value" : "the key '" + field.getKey() + "'")
+                                    + ", expected "
+                                    + (known[0].isEmpty()
+                                            ? "a list of values like \"admin:alice\""
+                                            : "the keys " + String.join(", ", known)));
                 }
             }
             return this;
@@ -76,11 +82,15 @@ final class AccessFile {
                     parsed.grant(entry.with("who", "logs", "verbs"));
                 } else if (entry.name.startsWith("tokens")) {
                     parsed.token(entry.with("who", "sha256"));
-                } else if (entry.name.equals("revoked")) {
+                } else if (entry.name.startsWith("revoked")) {
                     parsed.revoke(entry.with("").all(""));
                 } else {
-                    Path keys = file.resolveSibling(entry.with("keys", "issuer", "audience").one("keys").text());
-                    jwts = new Jwts(watch.apply(keys), entry.one("issuer").text(), entry.one("audience").text());
+                    Path keys = file.resolveSibling(
+                            entry.with("keys", "issuer", "audience").one("keys").text());
+                    jwts = new Jwts(
+                            watch.apply(keys),
+                            entry.one("issuer").text(),
+                            entry.one("audience").text());
                 }
             }
         } catch (ConfigException | InvalidPathException e) {
@@ -94,10 +104,15 @@ final class AccessFile {
         for (var value : values.entrySet()) {
             Matcher key = KEY.matcher(value.getKey());
             if (!key.matches()) {
-                throw error(value.getValue(), "unknown key " + RefusedException.quoted(value.getKey()) + "; expected the lists rights, tokens and revoked, or the mapping jwt");
+                throw error(
+                        value.getValue(),
+                        "unknown key " + RefusedException.quoted(value.getKey())
+                                + "; expected the lists rights, tokens and revoked, or the mapping jwt");
             }
             entries.computeIfAbsent(key.group(1), name -> new Entry(name, value.getValue(), new LinkedHashMap<>()))
-                    .fields.computeIfAbsent(Objects.requireNonNullElse(key.group(2), ""), _ -> new ArrayList<>()).add(value.getValue());
+                    .fields
+                    .computeIfAbsent(Objects.requireNonNullElse(key.group(2), ""), _ -> new ArrayList<>())
+                    .add(value.getValue());
         }
         return entries.values();
     }
@@ -105,7 +120,9 @@ final class AccessFile {
     private void grant(Entry entry) throws ConfigException {
         Set<Right> rights = EnumSet.noneOf(Right.class);
         for (Found verb : entry.all("verbs")) {
-            rights.add(Arrays.stream(Right.values()).filter(right -> right.name().equalsIgnoreCase(verb.text())).findFirst()
+            rights.add(Arrays.stream(Right.values())
+                    .filter(right -> right.name().equalsIgnoreCase(verb.text()))
+                    .findFirst()
                     .orElseThrow(() -> found(verb, "one of " + Arrays.toString(Right.values()))));
         }
         List<AccessRules.Grant> given = new ArrayList<>();
@@ -118,15 +135,20 @@ final class AccessFile {
             given.add(new AccessRules.Grant(Scope.ALL, rights));
         }
         for (Found who : entry.all("who")) {
-            Principal client = who.text().equals("anyone") ? Principal.ANYONE
-                    : principal(who, "client:NAME or anyone; admins have all rights, and peers get none", Principal.Role.CLIENT);
+            Principal client = who.text().equals("anyone")
+                    ? Principal.ANYONE
+                    : principal(
+                            who,
+                            "client:NAME or anyone; admins have all rights, and peers get none",
+                            Principal.Role.CLIENT);
             grants.computeIfAbsent(client, _ -> new ArrayList<>()).addAll(given);
         }
     }
 
     private static Scope scope(Found logs) throws ConfigException {
         String text = logs.text();
-        Scope scope = text.endsWith("*") ? new Scope(text.substring(0, text.length() - 1), true) : new Scope(text, false);
+        Scope scope =
+                text.endsWith("*") ? new Scope(text.substring(0, text.length() - 1), true) : new Scope(text, false);
         if (LogName.problem(scope.isPrefix() ? scope.name() + "x" : text).isPresent()) {
             throw found(logs, "the name of a log, or a prefix that ends with *, such as orders/*");
         }
@@ -136,9 +158,13 @@ final class AccessFile {
     private void token(Entry entry) throws ConfigException {
         Found hash = entry.one("sha256");
         if (!hash.text().matches("\\p{XDigit}{64}")) { // not quoted, because it may be the token itself
-            throw error(hash, "found " + hash.text().length() + " characters, expected the 64 hexadecimal digits of the token's SHA-256, as 'walnut certs token' prints them");
+            throw error(
+                    hash,
+                    "found " + hash.text().length()
+                            + " characters, expected the 64 hexadecimal digits of the token's SHA-256, as 'walnut certs token' prints them");
         }
-        Principal owner = principal(entry.one("who"), "client:NAME or admin:NAME", Principal.Role.CLIENT, Principal.Role.ADMIN);
+        Principal owner =
+                principal(entry.one("who"), "client:NAME or admin:NAME", Principal.Role.CLIENT, Principal.Role.ADMIN);
         Principal other = tokens.put(hash.text().toLowerCase(Locale.ROOT), owner);
         if (other != null) {
             throw error(hash, "this token already belongs to " + other + "; list each token once");
@@ -148,18 +174,23 @@ final class AccessFile {
     private void revoke(List<Found> list) throws ConfigException {
         for (Found one : list) {
             if (one.text().matches(SERIAL + "\\p{XDigit}[\\p{XDigit}:]{0,99}")) {
-                revokedSerials.add(new BigInteger(one.text().substring(SERIAL.length()).replace(":", ""), 16));
+                revokedSerials.add(
+                        new BigInteger(one.text().substring(SERIAL.length()).replace(":", ""), 16));
             } else {
-                revoked.add(principal(one, "client:NAME, admin:NAME, peer:NAME or serial:HEX", Principal.Role.values()));
+                revoked.add(
+                        principal(one, "client:NAME, admin:NAME, peer:NAME or serial:HEX", Principal.Role.values()));
             }
         }
     }
 
+    /** Does not quote the text, because somebody may try to revoke a token by writing it here. */
     private static Principal principal(Found who, String expected, Principal.Role... roles) throws ConfigException {
         if (who.text().endsWith("*")) {
             throw found(who, "a whole name; there are no wildcards for names");
         }
-        return Principal.parse(who.text()).filter(principal -> List.of(roles).contains(principal.role())).orElseThrow(() -> found(who, expected));
+        return Principal.parse(who.text())
+                .filter(principal -> List.of(roles).contains(principal.role()))
+                .orElseThrow(() -> error(who, "found a wrong role or name, expected " + expected));
     }
 
     private static ConfigException found(Found value, String expected) {

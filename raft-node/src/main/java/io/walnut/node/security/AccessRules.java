@@ -1,25 +1,29 @@
 package io.walnut.node.security;
 
-import java.util.Map;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.Objects;
-import java.util.HexFormat;
-import java.util.stream.Stream;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
-import java.time.Instant;
 import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The contents of an access file.
  *
  * @param tokens the owners of static tokens, by the SHA-256 of the token in lower-case hexadecimal
  */
-record AccessRules(Map<Principal, List<Grant>> grants, Map<String, Principal> tokens, @Nullable Jwts jwts, Set<Principal> revoked, Set<BigInteger> revokedSerials) {
+record AccessRules(
+        Map<Principal, List<Grant>> grants,
+        Map<String, Principal> tokens,
+        @Nullable Jwts jwts,
+        Set<Principal> revoked,
+        Set<BigInteger> revokedSerials) {
     static final AccessRules EMPTY = new AccessRules(Map.of(), Map.of(), null, Set.of(), Set.of());
 
     /** @param rights including those that come with others */
@@ -38,8 +42,10 @@ record AccessRules(Map<Principal, List<Grant>> grants, Map<String, Principal> to
     }
 
     Stream<Scope> visibleTo(Principal who) {
-        return Stream.of(who, Principal.ANYONE).flatMap(each -> grants.getOrDefault(each, List.of()).stream())
-                .filter(grant -> grant.rights.contains(Right.DESCRIBE)).map(Grant::logs);
+        return Stream.of(who, Principal.ANYONE)
+                .flatMap(each -> grants.getOrDefault(each, List.of()).stream())
+                .filter(grant -> grant.rights.contains(Right.DESCRIBE))
+                .map(Grant::logs);
     }
 
     Bearer bearerOf(String token, Instant now) throws RefusedException {
@@ -48,13 +54,16 @@ record AccessRules(Map<Principal, List<Grant>> grants, Map<String, Principal> to
         if (owner == null && jwts == null) {
             throw unknownToken();
         }
-        Bearer bearer = owner != null ? new Bearer(owner, Long.MAX_VALUE) : Objects.requireNonNull(jwts).verify(token, hash, now);
+        Bearer bearer = owner != null
+                ? new Bearer(owner, Long.MAX_VALUE)
+                : Objects.requireNonNull(jwts).verify(token, hash, now);
         requireNotRevoked(bearer.who);
         return bearer;
     }
 
     static RefusedException unknownToken() {
-        return new RefusedException("the access token is unknown; expected one that the access file lists, or a JWT signed with one of its keys");
+        return new RefusedException(
+                "the access token is unknown; expected one that the access file lists, or a JWT signed with one of its keys");
     }
 
     void requireNotRevoked(Principal who) throws RefusedException {
@@ -65,7 +74,8 @@ record AccessRules(Map<Principal, List<Grant>> grants, Map<String, Principal> to
 
     static String sha256(String token) {
         try {
-            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
+            return HexFormat.of()
+                    .formatHex(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
         } catch (NoSuchAlgorithmException e) {
             throw new AssertionError("every JDK has SHA-256", e);
         }

@@ -1,33 +1,32 @@
 package io.walnut.node.security;
 
-import java.io.OutputStream;
-import org.slf4j.LoggerFactory;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import java.io.IOException;
-import java.util.concurrent.BlockingQueue;
-import java.util.ArrayList;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.util.Set;
-import java.nio.file.LinkOption;
-import java.time.Instant;
-import java.nio.file.StandardOpenOption;
-import java.util.Arrays;
-import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.LinkedBlockingQueue;
-import org.jspecify.annotations.Nullable;
 import com.codahale.metrics.Counter;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
-import java.nio.channels.Channels;
-import java.time.temporal.ChronoUnit;
 import io.walnut.node.logs.Quota;
-
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Writes changes and refusals as lines of JSON. A thread of its own does the writing, so no caller waits for the disk. Events that
@@ -43,31 +42,35 @@ public final class AuditLog implements AutoCloseable {
     static final int REFUSALS_OF_ONE = 120;
     private static final int REFUSALS_OF_ALL = 600;
 
-    private static final JsonFactory JSON = JsonFactory.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
+    private static final JsonFactory JSON =
+            JsonFactory.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
 
     static final AuditLog NONE = new AuditLog(null, "", new Counter());
 
-/** @param fields names and values in turn */
+    /** @param fields names and values in turn */
     private record Event(Instant time, String kind, List<String> fields) {}
 
     private final String nodeId;
     private final Counter dropped;
     private final BlockingQueue<Event> queue = new LinkedBlockingQueue<>(QUEUE);
     private final Quota refusals = new Quota(() -> System.nanoTime() / 60);
-    private final @Nullable Thread writer;
+    final @Nullable Thread writer;
     private volatile boolean closed;
 
     private AuditLog(@Nullable Path file, String nodeId, Counter dropped) {
         this.nodeId = nodeId;
         this.dropped = dropped;
-        this.writer = file == null ? null : Thread.ofPlatform().daemon().name("audit").start(() -> run(file));
+        this.writer =
+                file == null ? null : Thread.ofPlatform().daemon().name("audit").start(() -> run(file));
     }
 
     static AuditLog start(Path file, String nodeId, Counter dropped) throws IOException {
         try {
             open(file).close();
         } catch (IOException e) {
-            throw new IOException("audit.file cannot be written: " + e + "; name a file in a directory that this user may write to", e);
+            throw new IOException(
+                    "audit.file cannot be written: " + e + "; name a file in a directory that this user may write to",
+                    e);
         }
         return new AuditLog(file, nodeId, dropped);
     }
@@ -78,7 +81,20 @@ public final class AuditLog implements AutoCloseable {
 
     /** Notes an attempt to change a log, with the request's other fields and its outcome. */
     public void changed(Principal who, String from, String call, String log, String request, String outcome) {
-        add("change", "who", who.toString(), "from", from, "call", call, "log", log, "request", request, "outcome", outcome);
+        add(
+                "change",
+                "who",
+                who.toString(),
+                "from",
+                from,
+                "call",
+                call,
+                "log",
+                log,
+                "request",
+                request,
+                "outcome",
+                outcome);
     }
 
     void refused(String from, String call, RefusedException refusal) {
@@ -102,7 +118,13 @@ public final class AuditLog implements AutoCloseable {
     }
 
     private void add(String kind, String... fields) {
-        if (writer != null && !queue.offer(new Event(Instant.now(), kind, Arrays.stream(fields).map(text -> text.substring(0, Math.min(text.length(), MOST_CHARS))).toList()))) {
+        if (writer != null
+                && !queue.offer(new Event(
+                        Instant.now(),
+                        kind,
+                        Arrays.stream(fields)
+                                .map(text -> text.substring(0, Math.min(text.length(), MOST_CHARS)))
+                                .toList()))) {
             dropped.inc();
         }
     }
@@ -148,11 +170,13 @@ public final class AuditLog implements AutoCloseable {
                 }
             }
         }
-        try (OutputStream out = open(file); JsonGenerator json = JSON.createGenerator(out).setRootValueSeparator(null)) {
+        try (OutputStream out = open(file);
+                JsonGenerator json = JSON.createGenerator(out).setRootValueSeparator(null)) {
             json.writeRaw(afterFailure ? "\n" : ""); // the last line may be incomplete
             for (Event event : events) {
                 json.writeStartObject();
-                json.writeStringField("time", event.time.truncatedTo(ChronoUnit.MILLIS).toString());
+                json.writeStringField(
+                        "time", event.time.truncatedTo(ChronoUnit.MILLIS).toString());
                 json.writeStringField("node", nodeId);
                 json.writeStringField("event", event.kind);
                 for (int i = 0; i < event.fields.size(); i += 2) {
@@ -165,7 +189,8 @@ public final class AuditLog implements AutoCloseable {
     }
 
     private static OutputStream open(Path file) throws IOException {
-        return Channels.newOutputStream(Files.newByteChannel(file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.APPEND), OwnerOnly.file(file)));
+        return Channels.newOutputStream(Files.newByteChannel(
+                file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.APPEND), OwnerOnly.file(file)));
     }
 
     /** Waits a second at most for the last lines. */

@@ -3,6 +3,7 @@ package io.walnut.node.security;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+
 /** The identity behind one call. Its rights are looked up each time, so that a change of the access file reaches open streams. Thread-safe. */
 public final class Caller {
     private final Guard guard;
@@ -15,7 +16,9 @@ public final class Caller {
         this.guard = guard;
         this.token = token;
         this.checkedWith = guard.rules();
-        AccessRules.Bearer bearer = token == null ? new AccessRules.Bearer(certified, Long.MAX_VALUE) : checkedWith.bearerOf(token, guard.clock.instant());
+        AccessRules.Bearer bearer = token == null
+                ? new AccessRules.Bearer(certified, Long.MAX_VALUE)
+                : checkedWith.bearerOf(token, guard.clock.instant());
         this.who = bearer.who();
         this.untilMs = bearer.untilMs();
     }
@@ -25,9 +28,10 @@ public final class Caller {
     }
 
     /** Whether the call's token has expired or was withdrawn since it began. With certificates, the connection is closed instead. */
-    public boolean hasLapsed() {
+    @SuppressWarnings("ReferenceEquality") // each reload makes a new object
+public boolean hasLapsed() {
         AccessRules rules = guard.rules();
-        if (token == null || (Guard.same(rules, checkedWith) && guard.clock.millis() <= untilMs)) {
+        if (token == null || (rules == checkedWith && guard.clock.millis() <= untilMs)) {
             return false;
         }
         try {
@@ -41,9 +45,11 @@ public final class Caller {
         }
     }
 
-    /** @param log ignored for rights that are not about a log */
+    /** The log is ignored for rights that are not about one. */
     public boolean may(Right right, String log) {
-        return guard.allowsEverything(who) || (who.role() == Principal.Role.PEER && right == Right.STATUS) || guard.rules().allows(who, right, log);
+        return guard.allowsEverything(who)
+                || (who.role() == Principal.Role.PEER && right == Right.STATUS)
+                || guard.rules().allows(who, right, log);
     }
 
     public void require(Right right, String log) throws RefusedException {
@@ -56,12 +62,19 @@ public final class Caller {
         if (who.role() == Principal.Role.PEER) {
             throw new RefusedException(who, who + " is a node; use the certificate of a client or an admin");
         }
-        throw new RefusedException(who, who + (right == Right.STATUS ? " has no right on any log" : " lacks the right '" + right + "'")
-                + (right.isOnLogs() ? " on log " + RefusedException.quoted(log) : "") + "; an operator grants rights in the access file");
+        throw new RefusedException(
+                who,
+                who + (right == Right.STATUS ? " has no right on any log" : " lacks the right '" + right + "'")
+                        + (right.isOnLogs() ? " on log " + RefusedException.quoted(log) : "")
+                        + "; an operator grants rights in the access file");
     }
 
     /** Returns the logs below a prefix that this caller may see, in the order of their names. */
     public List<Scope> visible(String prefix) {
-        return Scope.below(prefix, guard.allowsEverything(who) ? Stream.of(Scope.ALL) : guard.rules().visibleTo(who));
+        return Scope.below(
+                prefix,
+                guard.allowsEverything(who)
+                        ? Stream.of(Scope.ALL)
+                        : guard.rules().visibleTo(who));
     }
 }

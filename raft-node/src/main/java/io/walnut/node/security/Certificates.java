@@ -1,34 +1,33 @@
 package io.walnut.node.security;
 
-import java.util.Comparator;
-import org.slf4j.LoggerFactory;
 import io.walnut.node.config.SecurityConfig;
-import org.slf4j.Logger;
-import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
-import java.util.List;
-import java.io.IOException;
-import java.util.Date;
-import java.nio.file.Path;
-import java.nio.file.Files;
 import io.walnut.pem.Pem;
-import java.util.Set;
-import java.time.Instant;
-import javax.naming.ldap.Rdn;
-import javax.naming.ldap.LdapName;
-import javax.naming.InvalidNameException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.security.GeneralSecurityException;
 import java.security.PrivateKey;
 import java.security.cert.CertPathBuilder;
 import java.security.cert.CertStore;
+import java.security.cert.CertificateParsingException;
 import java.security.cert.CollectionCertStoreParameters;
 import java.security.cert.PKIXBuilderParameters;
 import java.security.cert.TrustAnchor;
 import java.security.cert.X509CertSelector;
 import java.security.cert.X509Certificate;
-import java.security.cert.CertificateParsingException;
-import java.nio.file.attribute.PosixFilePermission;
-
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Date;
+import java.util.List;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import javax.naming.InvalidNameException;
+import javax.naming.ldap.LdapName;
+import javax.naming.ldap.Rdn;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The certificate and key of this node, and the CAs that it trusts. Immutable. */
 public final class Certificates {
@@ -42,8 +41,11 @@ public final class Certificates {
     private final Set<TrustAnchor> authorities;
 
     /** Reads the files, and refuses a certificate that the other nodes would refuse. */
-    Certificates(SecurityConfig.TlsFiles files, UnaryOperator<Path> watch, String nodeId, Instant now) throws IOException {
-        authorities = Pem.certificates(watch.apply(files.ca())).stream().map(authority -> new TrustAnchor(authority, null)).collect(Collectors.toUnmodifiableSet());
+    Certificates(SecurityConfig.TlsFiles files, UnaryOperator<Path> watch, String nodeId, Instant now)
+            throws IOException {
+        authorities = Pem.certificates(watch.apply(files.ca())).stream()
+                .map(authority -> new TrustAnchor(authority, null))
+                .collect(Collectors.toUnmodifiableSet());
         chain = Pem.certificates(watch.apply(files.certificate()));
         key = Pem.privateKey(watch.apply(files.key()), chain.getFirst());
         try {
@@ -52,7 +54,8 @@ public final class Certificates {
         } catch (RefusedException e) {
             throw new IOException(files.certificate() + ": " + e.getMessage(), e);
         }
-        if (files.key().getFileSystem().supportedFileAttributeViews().contains("posix") && Files.getPosixFilePermissions(files.key()).contains(PosixFilePermission.OTHERS_READ)) {
+        if (files.key().getFileSystem().supportedFileAttributeViews().contains("posix")
+                && Files.getPosixFilePermissions(files.key()).contains(PosixFilePermission.OTHERS_READ)) {
             LOG.warn("node={}: every user of this machine may read {}; set its mode to 0600", nodeId, files.key());
         }
     }
@@ -69,28 +72,44 @@ public final class Certificates {
     Principal verify(List<X509Certificate> shown, Instant now) throws RefusedException {
         X509Certificate leaf = shown.getFirst();
         if (shown.size() > LONGEST_CHAIN) {
-            throw new RefusedException(named(leaf) + " has a chain of " + shown.size() + ", expected at most " + LONGEST_CHAIN);
+            throw new RefusedException(
+                    named(leaf) + " has a chain of " + shown.size() + ", expected at most " + LONGEST_CHAIN);
         }
         for (X509Certificate each : shown) {
             if (now.isAfter(each.getNotAfter().toInstant())) {
-                throw new RefusedException(named(each) + " expired at " + each.getNotAfter().toInstant() + "; renew it");
+                throw new RefusedException(
+                        named(each) + " expired at " + each.getNotAfter().toInstant() + "; renew it");
             }
             if (now.isBefore(each.getNotBefore().toInstant())) {
-                throw new RefusedException(named(each) + " is not valid before " + each.getNotBefore().toInstant() + "; check the clocks");
+                throw new RefusedException(named(each) + " is not valid before "
+                        + each.getNotBefore().toInstant() + "; check the clocks");
             }
         }
         requireTrusted(shown, now);
         requireUsage(leaf, CLIENT_AUTH, "clientAuth");
+        if (leaf.getKeyUsage() != null && !leaf.getKeyUsage()[0]) {
+            throw new RefusedException(named(leaf) + " lacks the key usage digitalSignature; get one that has it");
+        }
         String name = commonName(leaf);
-        return Principal.parse(name).or(() -> Principal.of(Principal.Role.CLIENT, name))
-                .orElseThrow(() -> new RefusedException(named(leaf) + " names nobody; expected one common name, such as client:orders, of " + Principal.EXPECTED_NAME));
+        return Principal.parse(name)
+                .or(() -> Principal.of(Principal.Role.CLIENT, name))
+                .orElseThrow(() -> new RefusedException(
+                        named(leaf) + " names nobody; expected one common name, such as client:orders, of "
+                                + Principal.EXPECTED_NAME));
     }
 
     /** Returns the empty text unless there is exactly one. */
     private static String commonName(X509Certificate leaf) {
         try {
-            List<Rdn> names = new LdapName(leaf.getSubjectX500Principal().getName()).getRdns().stream().filter(part -> part.getType().equals("CN")).toList();
-            return names.size() == 1 && names.getFirst().size() == 1 && names.getFirst().getValue() instanceof String name ? name : "";
+            List<Rdn> names = new LdapName(leaf.getSubjectX500Principal().getName())
+                    .getRdns().stream()
+                            .filter(part -> part.getType().equals("CN"))
+                            .toList();
+            return names.size() == 1
+                            && names.getFirst().size() == 1
+                            && names.getFirst().getValue() instanceof String name
+                    ? name
+                    : "";
         } catch (InvalidNameException e) {
             return "";
         }
@@ -107,15 +126,22 @@ public final class Certificates {
             path.setDate(Date.from(now));
             CertPathBuilder.getInstance("PKIX").build(path);
         } catch (GeneralSecurityException e) {
-            throw new RefusedException(named(leaf) + (leaf.getIssuerX500Principal().equals(leaf.getSubjectX500Principal()) ? " is self-signed"
-                    : " has no valid chain from its issuer " + RefusedException.quoted(leaf.getIssuerX500Principal()) + " to a CA that the node trusts") + "; get one from the cluster's CA");
+            throw new RefusedException(named(leaf)
+                    + (leaf.getIssuerX500Principal().equals(leaf.getSubjectX500Principal())
+                            ? " is self-signed"
+                            : " has no valid chain from its issuer "
+                                    + RefusedException.quoted(leaf.getIssuerX500Principal())
+                                    + " to a CA that the node trusts")
+                    + "; get one from the cluster's CA");
         }
     }
 
     private static void requireUsage(X509Certificate leaf, String usage, String name) throws RefusedException {
         try {
-            if (leaf.getExtendedKeyUsage() != null && !leaf.getExtendedKeyUsage().contains(usage)) {
-                throw new RefusedException(named(leaf) + " lacks the extended key usage " + name + "; get one that has it");
+            if (leaf.getExtendedKeyUsage() != null
+                    && !leaf.getExtendedKeyUsage().contains(usage)) {
+                throw new RefusedException(
+                        named(leaf) + " lacks the extended key usage " + name + "; get one that has it");
             }
         } catch (CertificateParsingException e) {
             throw new RefusedException(named(leaf) + " has a malformed extended key usage");
@@ -124,12 +150,17 @@ public final class Certificates {
 
     static void requireNode(Principal who, String id) throws RefusedException {
         if (!who.isNode(id)) {
-            throw new RefusedException((who.equals(Principal.ANYONE) ? "found no certificate" : "found the certificate of " + who) + ", expected one with the common name " + RefusedException.quoted("peer:" + id));
+            throw new RefusedException(
+                    (who.equals(Principal.ANYONE) ? "found no certificate" : "found the certificate of " + who)
+                            + ", expected one with the common name " + RefusedException.quoted("peer:" + id));
         }
     }
 
     static Instant expiry(List<X509Certificate> chain) {
-        return chain.stream().map(each -> each.getNotAfter().toInstant()).min(Comparator.naturalOrder()).orElse(Instant.MAX);
+        return chain.stream()
+                .map(each -> each.getNotAfter().toInstant())
+                .min(Comparator.naturalOrder())
+                .orElse(Instant.MAX);
     }
 
     static String named(X509Certificate certificate) {

@@ -1,25 +1,24 @@
 package io.walnut.node.security;
 
-import org.slf4j.LoggerFactory;
-import java.util.concurrent.TimeUnit;
-import org.slf4j.Logger;
-import java.io.IOException;
-import java.util.concurrent.ScheduledExecutorService;
+import com.codahale.metrics.Counter;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
-import java.util.concurrent.Executors;
-import java.time.Instant;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.time.InstantSource;
-import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.config.SecurityConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import java.io.IOException;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import java.security.cert.X509Certificate;
-import com.codahale.metrics.Counter;
-
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Decides who a caller is, and keeps the certificates and the access file up to date. Without TLS, everybody may do everything. Thread-safe. */
 public final class Guard implements AutoCloseable {
@@ -36,10 +35,18 @@ public final class Guard implements AutoCloseable {
     private final AuditLog audit;
     private final Counter refusals;
     private final List<Runnable> afterLook = new CopyOnWriteArrayList<>();
-    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(Thread.ofPlatform().daemon().name("guard").factory());
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().daemon().name("guard").factory());
     private Instant nextWarning = Instant.MIN;
 
-    private Guard(String nodeId, List<String> members, @Nullable Reloading<Certificates> certificates, @Nullable Reloading<AccessRules> rules, AuditLog audit, Counter refusals, InstantSource clock) {
+    private Guard(
+            String nodeId,
+            List<String> members,
+            @Nullable Reloading<Certificates> certificates,
+            @Nullable Reloading<AccessRules> rules,
+            AuditLog audit,
+            Counter refusals,
+            InstantSource clock) {
         this.nodeId = nodeId;
         this.members = members;
         this.certificates = certificates;
@@ -54,23 +61,47 @@ public final class Guard implements AutoCloseable {
         return new Guard(nodeId, List.of(), null, null, AuditLog.NONE, new Counter(), InstantSource.system());
     }
 
-    /** @throws IOException if a file is missing or wrong; the message names it */
+    /** Reads the files and starts to watch them. An exception names the file that is missing or wrong. */
     public static Guard start(NodeConfig config, NodeMetrics metrics, InstantSource clock) throws IOException {
         SecurityConfig security = config.security();
         String id = config.nodeId();
-        Reloading<Certificates> certificates = security.tls().isEmpty() ? null
-                : new Reloading<>("certificates", watch -> new Certificates(security.tls().orElseThrow(), watch, id, clock.instant()));
-        Reloading<AccessRules> rules = security.accessFile().isEmpty() ? null
-                : new Reloading<>("access file", watch -> AccessFile.read(security.accessFile().orElseThrow(), watch));
-        AuditLog audit = security.auditFile().isEmpty() ? AuditLog.NONE : AuditLog.start(security.auditFile().get(), id, metrics.auditDropped);
-        Guard guard = new Guard(id, config.peers().stream().map(PeerConfig::id).toList(), certificates, rules, audit, metrics.refusals, clock);
-        metrics.gauge("walnut_tls_expiry_timestamp_seconds", () -> certificates == null ? 0 : Certificates.expiry(certificates.get().chain()).getEpochSecond());
-        metrics.gauge("walnut_reload_failed", () -> (certificates != null && certificates.isStale()) || (rules != null && rules.isStale()) ? 1 : 0);
+        Reloading<Certificates> certificates = security.tls().isEmpty()
+                ? null
+                : new Reloading<>(
+                        "certificates",
+                        watch -> new Certificates(security.tls().orElseThrow(), watch, id, clock.instant()));
+        Reloading<AccessRules> rules = security.accessFile().isEmpty()
+                ? null
+                : new Reloading<>(
+                        "access file",
+                        watch -> AccessFile.read(security.accessFile().orElseThrow(), watch));
+        AuditLog audit = security.auditFile().isEmpty()
+                ? AuditLog.NONE
+                : AuditLog.start(security.auditFile().get(), id, metrics.auditDropped);
+        Guard guard = new Guard(
+                id,
+                config.peers().stream().map(PeerConfig::id).toList(),
+                certificates,
+                rules,
+                audit,
+                metrics.refusals,
+                clock);
+        metrics.gauge(
+                "walnut_tls_expiry_timestamp_seconds",
+                () -> certificates == null
+                        ? 0
+                        : Certificates.expiry(certificates.get().chain()).getEpochSecond());
+        metrics.gauge(
+                "walnut_reload_failed",
+                () -> (certificates != null && certificates.isStale()) || (rules != null && rules.isStale()) ? 1 : 0);
         if (certificates != null) {
             var _ = guard.timer.scheduleWithFixedDelay(guard::look, 0, LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS);
         }
         if (security.exposed()) {
-            LOG.warn("node={}: listens on {} without TLS, so anyone who reaches a port can read, change or delete any log; see SECURITY.md", id, config.bindHost());
+            LOG.warn(
+                    "node={}: listens on {} without TLS, so anyone who reaches a port can read, change or delete any log; see SECURITY.md",
+                    id,
+                    config.bindHost());
         }
         return guard;
     }
@@ -84,7 +115,8 @@ public final class Guard implements AutoCloseable {
             }
             afterLook.forEach(Runnable::run);
             Instant expiry = Certificates.expiry(certificates().chain());
-            if (clock.instant().plus(WARN_BEFORE_EXPIRY).isAfter(expiry) && clock.instant().isAfter(nextWarning)) {
+            if (clock.instant().plus(WARN_BEFORE_EXPIRY).isAfter(expiry)
+                    && clock.instant().isAfter(nextWarning)) {
                 nextWarning = clock.instant().plus(Duration.ofDays(1));
                 LOG.warn("node={}: its certificate is valid until {}; renew it", nodeId, expiry);
             }
@@ -112,7 +144,9 @@ public final class Guard implements AutoCloseable {
     }
 
     boolean allowsEverything(Principal who) {
-        return !usesTls() || who.role() == Principal.Role.ADMIN || (rules == null && who.role() == Principal.Role.CLIENT && !who.equals(Principal.ANYONE));
+        return !usesTls()
+                || who.role() == Principal.Role.ADMIN
+                || (rules == null && who.role() == Principal.Role.CLIENT && !who.equals(Principal.ANYONE));
     }
 
     /** A certificate that the other end of a connection has shown, and whose key it has. */
@@ -136,14 +170,15 @@ public final class Guard implements AutoCloseable {
         /** Throws if the certificate has expired, is revoked, or its CA is no longer trusted. */
         public void check() throws RefusedException {
             Certificates current = certificates();
-            if (!same(current, checkedWith) || clock.instant().isAfter(expiry)) {
+            if (!current.equals(checkedWith) || clock.instant().isAfter(expiry)) {
                 var _ = current.verify(chain, clock.instant());
                 checkedWith = current;
             }
             rules().requireNotRevoked(who);
             for (X509Certificate each : chain) {
                 if (rules().revokedSerials().contains(each.getSerialNumber())) {
-                    throw new RefusedException(Certificates.named(each) + " is revoked in the access file by its serial number; get a new one");
+                    throw new RefusedException(Certificates.named(each)
+                            + " is revoked in the access file by its serial number; get a new one");
                 }
             }
         }
@@ -165,7 +200,8 @@ public final class Guard implements AutoCloseable {
         if (!authorization.regionMatches(true, 0, BEARER, 0, BEARER.length())) {
             throw new RefusedException("the authorization header has another scheme; expected 'Bearer TOKEN'");
         }
-        return new Caller(this, certified, authorization.substring(BEARER.length()).strip());
+        return new Caller(
+                this, certified, authorization.substring(BEARER.length()).strip());
     }
 
     /** Throws unless the owner of a certificate is the member with this id. */
@@ -174,7 +210,10 @@ public final class Guard implements AutoCloseable {
             Certificates.requireNode(certified, id);
             rules().requireNotRevoked(new Principal(Principal.Role.PEER, id));
             if (!members.contains(id)) {
-                throw new RefusedException(certified, RefusedException.quoted(id) + " is not a member; expected one of " + members + " from cluster.peers");
+                throw new RefusedException(
+                        certified,
+                        RefusedException.quoted(id) + " is not a member; expected one of " + members
+                                + " from cluster.peers");
             }
         }
     }
@@ -188,11 +227,6 @@ public final class Guard implements AutoCloseable {
 
     public AuditLog audit() {
         return audit;
-    }
-
-    /** Whether nothing was reloaded between two values. */
-    static boolean same(Object one, Object other) {
-        return one == other;
     }
 
     @Override

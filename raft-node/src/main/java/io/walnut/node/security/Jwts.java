@@ -1,19 +1,5 @@
 package io.walnut.node.security;
 
-import java.util.SequencedMap;
-import java.time.Duration;
-import java.util.HashSet;
-import java.util.List;
-import java.io.IOException;
-import java.util.LinkedHashMap;
-import java.nio.file.Path;
-import java.util.Objects;
-import java.util.Optional;
-import io.walnut.pem.Pem;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
-import java.time.Instant;
-import java.text.ParseException;
 import com.nimbusds.jose.JOSEException;
 import com.nimbusds.jose.JOSEObjectType;
 import com.nimbusds.jose.JWSAlgorithm;
@@ -26,7 +12,20 @@ import com.nimbusds.jose.proc.SecurityContext;
 import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.SignedJWT;
 import com.nimbusds.jwt.proc.DefaultJWTProcessor;
-
+import io.walnut.pem.Pem;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.text.ParseException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Verifies JSON Web Tokens with the RSA and EC keys of a local key set. Thread-safe. */
 final class Jwts {
@@ -49,15 +48,18 @@ final class Jwts {
         try {
             keys = JWKSet.parse(Pem.text(keyFile)).toPublicJWKSet();
         } catch (ParseException e) {
-            throw new IOException(keyFile + " is not a JSON Web Key Set; expected {\"keys\": [...]}, as the issuer publishes it", e);
+            throw new IOException(
+                    keyFile + " is not a JSON Web Key Set; expected {\"keys\": [...]}, as the issuer publishes it", e);
         }
-        if (keys.getKeys().stream().noneMatch(key -> List.of("RSA", "EC").contains(key.getKeyType().getValue()))) {
+        if (keys.getKeys().stream()
+                .noneMatch(key -> List.of("RSA", "EC").contains(key.getKeyType().getValue()))) {
             throw new IOException(keyFile + " has no RSA or EC key; other kinds are not supported");
         }
         Set<JWSAlgorithm> algorithms = new HashSet<>(JWSAlgorithm.Family.RSA);
         algorithms.addAll(JWSAlgorithm.Family.EC);
         signatures.setJWSKeySelector(new JWSVerificationKeySelector<>(algorithms, new ImmutableJWKSet<>(keys)));
-        signatures.setJWSTypeVerifier(new DefaultJOSEObjectTypeVerifier<>(JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
+        signatures.setJWSTypeVerifier(
+                new DefaultJOSEObjectTypeVerifier<>(JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
         signatures.setJWTClaimsSetVerifier(null); // done below, for each call
     }
 
@@ -76,8 +78,10 @@ final class Jwts {
         if (now.minus(SKEW).isAfter(expires)) {
             throw new RefusedException("the JWT expired at " + expires + "; get a new one");
         }
-        if (claims.getNotBeforeTime() != null && now.plus(SKEW).isBefore(claims.getNotBeforeTime().toInstant())) {
-            throw new RefusedException("the JWT is not valid before " + claims.getNotBeforeTime().toInstant() + "; check the clocks");
+        if (claims.getNotBeforeTime() != null
+                && now.plus(SKEW).isBefore(claims.getNotBeforeTime().toInstant())) {
+            throw new RefusedException(
+                    "the JWT is not valid before " + claims.getNotBeforeTime().toInstant() + "; check the clocks");
         }
         Object role = Objects.requireNonNullElse(claims.getClaim(ROLE_CLAIM), "client");
         if (!role.equals("client") && !role.equals("admin")) {
@@ -110,6 +114,7 @@ final class Jwts {
     }
 
     private static RefusedException wrong(String claim, @Nullable Object found, String expected) {
-        return new RefusedException("the JWT's claim " + claim + " is " + (found == null ? "missing" : RefusedException.quoted(found)) + ", expected " + expected);
+        return new RefusedException("the JWT's claim " + claim + " is "
+                + (found == null ? "missing" : RefusedException.quoted(found)) + ", expected " + expected);
     }
 }

@@ -1,9 +1,8 @@
 package io.walnut.node.security;
 
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.FileAttribute;
-
+import java.nio.file.attribute.PosixFilePermissions;
 
 /** The attributes of a new file or directory that no other user may open, where the file system has permissions. */
 public final class OwnerOnly {

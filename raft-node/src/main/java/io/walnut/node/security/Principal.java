@@ -1,10 +1,9 @@
 package io.walnut.node.security;
 
 import java.util.Arrays;
-import java.util.Optional;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.regex.Pattern;
-
 
 /** Who a caller is, written as {@code role:name}. */
 public record Principal(Role role, String name) {
@@ -15,7 +14,11 @@ public record Principal(Role role, String name) {
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9*._@/:|+=-]{1,128}");
 
     /** Clients have the rights that the access file gives them, admins have all, and peers are the nodes. */
-    public enum Role { CLIENT, ADMIN, PEER }
+    public enum Role {
+        CLIENT,
+        ADMIN,
+        PEER
+    }
 
     static Optional<Principal> of(Role role, String name) {
         return NAME.matcher(name).matches() ? Optional.of(new Principal(role, name)) : Optional.empty();
@@ -23,7 +26,9 @@ public record Principal(Role role, String name) {
 
     /** Returns empty unless the text is a role and a valid name. */
     static Optional<Principal> parse(String text) {
-        return Arrays.stream(Role.values()).filter(role -> text.startsWith(prefix(role))).findFirst()
+        return Arrays.stream(Role.values())
+                .filter(role -> text.startsWith(prefix(role)))
+                .findFirst()
                 .flatMap(role -> of(role, text.substring(prefix(role).length())));
     }
 

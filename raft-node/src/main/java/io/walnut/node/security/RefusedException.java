@@ -2,6 +2,7 @@ package io.walnut.node.security;
 
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
+
 /** Says why a caller is refused. The message goes to the caller and into the audit log, and has no secret. */
 public final class RefusedException extends Exception {
     private static final long serialVersionUID = 1L;
@@ -27,6 +28,9 @@ public final class RefusedException extends Exception {
     /** Returns a caller's text for a message. */
     static String quoted(@Nullable Object value) {
         String text = String.valueOf(value);
-        return "'" + EscapedText.of(text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text) + "'";
+        return "'"
+                + EscapedText.of(
+                        text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text)
+                + "'";
     }
 }

@@ -1,15 +1,14 @@
 package io.walnut.node.security;
 
-import org.slf4j.LoggerFactory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.function.UnaryOperator;
 import org.slf4j.Logger;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.util.HashMap;
-import java.nio.file.attribute.BasicFileAttributes;
-
+import org.slf4j.LoggerFactory;
 
 /** A value that is read from files, and again when they have changed. If the new files are wrong, the old value stays. */
 final class Reloading<T> {

@@ -1,15 +1,19 @@
 package io.walnut.node.security;
 
 import java.util.Locale;
+
 /** What a caller may be allowed to do. */
 public enum Right {
-    READ, APPEND,
+    READ,
+    APPEND,
     /** Move and lease cursors. */
     CONSUME,
     CREATE,
     /** Change the settings of a log, seal it and compact it. */
     ALTER,
-    TRIM, DELETE, METRICS,
+    TRIM,
+    DELETE,
+    METRICS,
     /** See that a log exists, with its offsets, settings and cursors. Comes with every other right on that log. */
     DESCRIBE,
     /** See the members and the leader. Comes with every right on any log. */

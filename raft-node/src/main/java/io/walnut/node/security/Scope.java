@@ -1,9 +1,10 @@
 package io.walnut.node.security;
 
-import java.util.Comparator;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+
 /** One log, or all logs whose names begin with a prefix. */
 public record Scope(String name, boolean isPrefix) {
     static final Scope ALL = new Scope("", true);

@@ -1,9 +1,9 @@
 package io.walnut.node.http;
 
-import io.walnut.node.security.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.security.Guard;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -24,7 +24,8 @@ class HttpPortTest {
     HttpPortTest() throws Exception {
         port = new HttpPort(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                Guard.plaintext("n1"), () -> health,
+                Guard.plaintext("n1"),
+                () -> health,
                 metrics.registry(),
                 Map.of("version", "1.2.3"));
     }

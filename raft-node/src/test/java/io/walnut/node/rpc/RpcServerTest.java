@@ -1,6 +1,5 @@
 package io.walnut.node.rpc;
 
-import io.walnut.node.security.Guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,6 +16,7 @@ import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.FreePorts;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.security.Guard;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;

@@ -1,10 +1,10 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.door.Warnings;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotSend;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerLink;
-import io.walnut.node.door.Warnings;
 import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;

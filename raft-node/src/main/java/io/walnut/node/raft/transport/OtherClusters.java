@@ -1,15 +1,15 @@
 package io.walnut.node.raft.transport;
 
-import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
-import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
-import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.door.Warnings;
+import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
@@ -30,22 +30,24 @@ public final class OtherClusters implements PeerCall.Interceptor {
             case AppendEntriesRequestProto entries -> entries.getServerRequest();
             case RequestVoteRequestProto vote -> vote.getServerRequest();
             case InstallSnapshotRequestProto part -> part.getServerRequest();
- case StartLeaderElectionRequestProto start -> start.getServerRequest();
- case ReadIndexRequestProto read -> read.getServerRequest();
- default -> null; // not a request, and refused later
- };
- if (header != null && !header.getRequestorId().toStringUtf8().equals(call.from())) {
-   return refuse(call, "speaks in the name of another node");
- }
+            case StartLeaderElectionRequestProto start -> start.getServerRequest();
+            case ReadIndexRequestProto read -> read.getServerRequest();
+            default -> null; // not a request, and refused later
+        };
+        if (header != null && !header.getRequestorId().toStringUtf8().equals(call.from())) {
+            return refuse(call, "speaks in the name of another node");
+        }
         if (header == null || header.getRaftGroupId().getId().equals(groupId.toByteString())) {
             return next.handle(call);
         }
-        return refuse(call, "belongs to another cluster; if it should be a member of this one, set the same cluster.id on both");
- }
+        return refuse(
+                call,
+                "belongs to another cluster; if it should be a member of this one, set the same cluster.id on both");
+    }
 
- private CompletableFuture<MessageLite> refuse(PeerCall call, String why) {
- String reason = "node=" + nodeId + ": refused a request of node " + call.from() + ", which " + why;
-warnings.warn(reason);
+    private CompletableFuture<MessageLite> refuse(PeerCall call, String why) {
+        String reason = "node=" + nodeId + ": refused a request of node " + call.from() + ", which " + why;
+        warnings.warn(reason);
         return CompletableFuture.failedFuture(new IOException(reason));
     }
 }

@@ -59,7 +59,8 @@ final class PeerTransport implements RaftServerRpc {
 
     private final RaftServer server;
     private final WalnutRpc.Setup setup;
-    private final Door door; private final Duration timeout;
+    private final Door door;
+    private final Duration timeout;
     /** At most one task for each link, and one for {@link LeaderLoss}. */
     private final ExecutorService blocking;
 
@@ -71,7 +72,8 @@ final class PeerTransport implements RaftServerRpc {
 
     PeerTransport(RaftServer server, WalnutRpc.Setup setup) {
         this.server = server;
-        this.setup = setup; this.door = PeerPort.door(setup.guard());
+        this.setup = setup;
+        this.door = PeerPort.door(setup.guard());
         this.timeout = Duration.ofMillis(
                 RaftServerConfigKeys.Rpc.requestTimeout(server.getProperties()).toLong(TimeUnit.MILLISECONDS));
         this.control = new Loop("peer-control");
@@ -90,7 +92,8 @@ final class PeerTransport implements RaftServerRpc {
         }
         port = new PeerPort(
                 server.getId().toString(),
-                door, setup.address(),
+                door,
+                setup.address(),
                 control,
                 storing,
                 handler,
@@ -111,7 +114,8 @@ final class PeerTransport implements RaftServerRpc {
 
     private PeerLink newLink(Route route) {
         return new PeerLink(
-                route.lane == Lane.DATA ? sending : control, door,
+                route.lane == Lane.DATA ? sending : control,
+                door,
                 blocking,
                 route.lane,
                 server.getId().toString(),

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.security.Guard;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.security.Guard;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
@@ -29,7 +29,9 @@ public final class WalnutRpc implements RpcType {
      * @param votes applied to each vote that this member receives
      */
     public record Setup(
-            InetSocketAddress address, Guard guard, List<PeerCall.Interceptor> interceptors,
+            InetSocketAddress address,
+            Guard guard,
+            List<PeerCall.Interceptor> interceptors,
             UnaryOperator<RequestVoteReplyProto> votes) {
         /** Returns the parameters for Ratis's server. */
         public Parameters parameters() {

@@ -22,7 +22,9 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     /** The largest entry that can be configured, and what surrounds it. */
     static final int MAX_BODY_BYTES = 66 << 20;
 
-    private static final byte TLS_HANDSHAKE = 0x16; private static final byte TLS_MAJOR_VERSION = 3; private static final byte[] HTTP_2 = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
+    private static final byte TLS_HANDSHAKE = 0x16;
+    private static final byte TLS_MAJOR_VERSION = 3;
+    private static final byte[] HTTP_2 = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
 
     private final byte[] header = new byte[Frame.HEADER_BYTES];
     private final ByteBuffer fields = ByteBuffer.wrap(header);
@@ -66,9 +68,9 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
 
     private int bodyLength() throws ProtocolException {
         if (first && header[0] == TLS_HANDSHAKE && header[1] == TLS_MAJOR_VERSION) {
- throw new ProtocolException("found TLS, expected plaintext; set tls.dir on all nodes or on none");
- }
- int crc = Frame.crc(fields.slice(0, Frame.HEADER_CRC_AT));
+            throw new ProtocolException("found TLS, expected plaintext; set tls.dir on all nodes or on none");
+        }
+        int crc = Frame.crc(fields.slice(0, Frame.HEADER_CRC_AT));
         if (first && crc != fields.getInt(Frame.HEADER_CRC_AT)) {
             throw new ProtocolException("found " + (Arrays.equals(header, HTTP_2) ? "gRPC" : "another protocol")
                     + ", expected the greeting of a Walnut node. Clients must use the client port, and cluster.peers must name the peer port as peer-address;"

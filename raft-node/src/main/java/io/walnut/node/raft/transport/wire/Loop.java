@@ -1,8 +1,8 @@
 package io.walnut.node.raft.transport.wire;
 
-import io.walnut.node.door.PortThreads;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoop;
+import io.walnut.node.door.PortThreads;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -22,7 +22,7 @@ public final class Loop implements Executor, AutoCloseable {
 
     public Loop(String name) {
         events = new PortThreads(name, 1).group().next();
-}
+    }
 
     /** Has a socket closed with this loop. */
     void own(Channel socket) {

@@ -1,13 +1,13 @@
 package io.walnut.node.raft.transport.wire;
 
-import io.walnut.node.door.Visitor;
-import io.walnut.node.door.Door;
-import io.walnut.node.door.Warnings;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ConnectTimeoutException;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import io.walnut.node.door.Door;
+import io.walnut.node.door.Visitor;
+import io.walnut.node.door.Warnings;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -40,7 +40,8 @@ public final class PeerLink {
 
     private static final Duration CHECK_EVERY = Duration.ofMillis(500);
 
-    private final Loop loop; private final Door door;
+    private final Loop loop;
+    private final Door door;
     private final Executor resolver;
     private final Greeting greeting;
     private final Supplier<InetSocketAddress> address;
@@ -61,8 +62,15 @@ public final class PeerLink {
 
     /** @param address called in {@code resolver} for each connection, one call at a time; may block */
     public PeerLink(
-            Loop loop, Door door, Executor resolver, Lane lane, String from, String to, Supplier<InetSocketAddress> address) {
-        this.loop = loop; this.door = door;
+            Loop loop,
+            Door door,
+            Executor resolver,
+            Lane lane,
+            String from,
+            String to,
+            Supplier<InetSocketAddress> address) {
+        this.loop = loop;
+        this.door = door;
         this.resolver = resolver;
         this.greeting = new Greeting(lane, from, to);
         this.address = address;
@@ -101,7 +109,8 @@ public final class PeerLink {
         /** Requests that wait for the answer to the greeting. */
         private final Queue<Frame> unsent = new ArrayDeque<>();
 
-        private @Nullable Channel channel; private @Nullable Visitor other;
+        private @Nullable Channel channel;
+        private @Nullable Visitor other;
         private boolean accepted;
         private boolean ended;
         private boolean checking;
@@ -123,7 +132,10 @@ public final class PeerLink {
             }
             ChannelFuture connecting;
             try {
-                connecting = Sockets.connect(loop, resolved, socket -> { other = door.leave(socket, resolved); return this; });
+                connecting = Sockets.connect(loop, resolved, socket -> {
+                    other = door.leave(socket, resolved);
+                    return this;
+                });
             } catch (RuntimeException | Error e) {
                 end(e);
                 return;
@@ -164,7 +176,8 @@ public final class PeerLink {
             if (!accepted) {
                 if (!Greeting.ACCEPTED.equals(text)) {
                     throw new ProtocolException("refused: " + text);
-                } Objects.requireNonNull(other).admitMember(greeting.to());
+                }
+                Objects.requireNonNull(other).admitMember(greeting.to());
                 accepted = true;
                 for (Frame request = unsent.poll(); request != null; request = unsent.poll()) {
                     request.sendTo(context.channel());

@@ -1,13 +1,13 @@
 package io.walnut.node.raft.transport.wire;
 
-import io.walnut.node.door.Visitor;
-import io.walnut.node.door.Door;
-import io.walnut.node.security.Guard;
-import io.walnut.node.door.Warnings;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import io.walnut.node.door.Door;
+import io.walnut.node.door.Visitor;
+import io.walnut.node.door.Warnings;
+import io.walnut.node.security.Guard;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
@@ -35,9 +35,8 @@ public final class PeerPort implements AutoCloseable {
     /** The limit for connections that have greeted. */
     static final int MAX_CONNECTIONS = 64;
 
-    
-
-    private final String self; private final Door door;
+    private final String self;
+    private final Door door;
     private final Loop control;
     private final Loop data;
     private final PeerCall.Handler handler;
@@ -47,7 +46,7 @@ public final class PeerPort implements AutoCloseable {
     private final Channel listener;
 
     // Owned by the control loop.
-    
+
     /** They outlive connections, because a disk that hangs would otherwise keep one thread for each. */
     private final Map<Greeting, ThreadPoolExecutor> threads = new HashMap<>();
 
@@ -59,18 +58,22 @@ public final class PeerPort implements AutoCloseable {
      * @param onDisconnected called in a loop with the id of a member whose connection has ended
      */
     public PeerPort(
-            String self, Door door, InetSocketAddress address,
+            String self,
+            Door door,
+            InetSocketAddress address,
             Loop control,
             Loop data,
             PeerCall.Handler handler,
             Consumer<String> onDisconnected)
             throws IOException {
-        this.self = self; this.door = door;
+        this.self = self;
+        this.door = door;
         this.control = control;
         this.data = data;
         this.handler = handler;
         this.onDisconnected = onDisconnected;
-        ChannelFuture bound = Sockets.listen(control, address, channel -> new Connection(channel, ++connections)).awaitUninterruptibly();
+        ChannelFuture bound = Sockets.listen(control, address, channel -> new Connection(channel, ++connections))
+                .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             throw new IOException(
                     "cannot open the peer port at " + address + ": "
@@ -85,9 +88,11 @@ public final class PeerPort implements AutoCloseable {
     }
 
     /** Returns the door for this port and for the links to other members. */
- public static Door door(Guard guard) { return new Door(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS); }
+    public static Door door(Guard guard) {
+        return new Door(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS);
+    }
 
-private Executor threadOf(Greeting member) {
+    private Executor threadOf(Greeting member) {
         threads.entrySet()
                 .removeIf(old ->
                         !members.containsKey(old.getKey()) && old.getValue().getActiveCount() == 0);
@@ -115,7 +120,8 @@ private Executor threadOf(Greeting member) {
     /** Owned by the loop of its channel. */
     private final class Connection extends SimpleChannelInboundHandler<Frame> {
         private final Channel channel;
-        private final long number; private final Visitor visitor;
+        private final long number;
+        private final Visitor visitor;
         private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
         private @Nullable Greeting greeting;
         private @Nullable Executor thread;
@@ -123,7 +129,8 @@ private Executor threadOf(Greeting member) {
 
         Connection(Channel channel, long number) {
             this.channel = channel;
-            this.number = number; this.visitor = door.enter(channel);
+            this.number = number;
+            this.visitor = door.enter(channel);
         }
 
         @Override
@@ -140,7 +147,8 @@ private Executor threadOf(Greeting member) {
         }
 
         private void greeted(Greeting said) throws ProtocolException {
-            visitor.admitMember(said.from()); Connection earlier = members.get(said);
+            visitor.admitMember(said.from());
+            Connection earlier = members.get(said);
             if (earlier == null && members.size() >= MAX_CONNECTIONS) {
                 throw new ProtocolException(
                         "node " + self + " already has " + MAX_CONNECTIONS + " connections of other nodes");
@@ -149,7 +157,7 @@ private Executor threadOf(Greeting member) {
                 close(); // the disk holds the data loop, and connections must not pile up in front of it
                 return;
             }
-            
+
             greeting = said;
             members.put(said, this);
             var _ = channel.closeFuture().addListener(_ -> closed(said));

@@ -1,6 +1,5 @@
 package io.walnut.node.raft.transport.wire;
 
-import io.walnut.node.door.PortThreads;
 import io.grpc.netty.shaded.io.netty.bootstrap.Bootstrap;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
@@ -15,6 +14,7 @@ import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
+import io.walnut.node.door.PortThreads;
 import java.net.InetSocketAddress;
 import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;
@@ -36,7 +36,8 @@ final class Sockets {
 
     private Sockets() {}
 
-    static ChannelFuture connect(Loop loop, InetSocketAddress address, Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
+    static ChannelFuture connect(
+            Loop loop, InetSocketAddress address, Function<Channel, SimpleChannelInboundHandler<Frame>> frames) {
         return new Bootstrap()
                 .group(loop.events)
                 .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)

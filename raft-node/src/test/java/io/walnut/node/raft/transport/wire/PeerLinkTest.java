@@ -1,7 +1,5 @@
 package io.walnut.node.raft.transport.wire;
 
-import io.walnut.node.door.Door;
-import io.walnut.node.security.Guard;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,6 +8,8 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
+import io.walnut.node.door.Door;
+import io.walnut.node.security.Guard;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -40,7 +40,8 @@ class PeerLinkTest {
     private static final Duration LIMIT = Duration.ofSeconds(30);
     private static final AppendEntriesRequestProto REQUEST = FrameTest.entries(new byte[10]);
 
-    private final Door door = PeerPort.door(Guard.plaintext("n2")); private final Loop control = new Loop("control");
+    private final Door door = PeerPort.door(Guard.plaintext("n2"));
+    private final Loop control = new Loop("control");
     private final Loop data = new Loop("data");
     private final Loop caller = new Loop("caller");
     private final BlockingQueue<CompletableFuture<MessageLite>> held = new LinkedBlockingQueue<>();
@@ -51,7 +52,9 @@ class PeerLinkTest {
     @BeforeEach
     void open() throws IOException {
         port = new PeerPort(
-                "n2", door, new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                "n2",
+                door,
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 control,
                 data,
                 call -> handler.handle(call),

@@ -1,0 +1,135 @@
+package io.walnut.node.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.JWSHeader;
+import com.nimbusds.jose.JWSSigner;
+import com.nimbusds.jose.crypto.ECDSASigner;
+import com.nimbusds.jose.crypto.MACSigner;
+import com.nimbusds.jose.crypto.RSASSASigner;
+import com.nimbusds.jose.jwk.Curve;
+import com.nimbusds.jose.jwk.ECKey;
+import com.nimbusds.jose.jwk.JWKSet;
+import com.nimbusds.jose.jwk.RSAKey;
+import com.nimbusds.jose.jwk.gen.ECKeyGenerator;
+import com.nimbusds.jose.jwk.gen.RSAKeyGenerator;
+import com.nimbusds.jwt.JWTClaimsSet;
+import com.nimbusds.jwt.PlainJWT;
+import com.nimbusds.jwt.SignedJWT;
+import io.walnut.node.metrics.NodeMetrics;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Date;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class JwtsTest {
+    private final ECKey key = new ECKeyGenerator(Curve.P_256).generate();
+    private final Path keys;
+    private final Guard guard;
+    private volatile Instant now = Instant.now();
+
+    JwtsTest(@TempDir Path directory) throws Exception {
+        keys = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
+        var files = new SecureCluster(
+                directory, 1, "jwt: {keys: keys.json, issuer: login, audience: walnut}\nrevoked: client:former");
+        guard = Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), () -> now);
+    }
+
+    @AfterEach
+    void close() {
+        guard.close();
+    }
+
+    private JWTClaimsSet.Builder claims() {
+        return new JWTClaimsSet.Builder()
+                .issuer("login")
+                .audience("walnut")
+                .subject("orders")
+                .expirationTime(Date.from(now.plusSeconds(600)));
+    }
+
+    private static String sign(JWTClaimsSet.Builder claims, JWSAlgorithm algorithm, JWSSigner signer) throws Exception {
+        SignedJWT token = new SignedJWT(new JWSHeader(algorithm), claims.build());
+        token.sign(signer);
+        return token.serialize();
+    }
+
+    private Caller caller(JWTClaimsSet.Builder claims) throws Exception {
+        return caller(sign(claims, JWSAlgorithm.ES256, new ECDSASigner(key)));
+    }
+
+    private Caller caller(String token) throws RefusedException {
+        return guard.identify(Principal.ANYONE, "bearer " + token);
+    }
+
+    @Test
+    void theSubjectIsTheNameAndOnlyItsOwnClaimGivesARole() throws Exception {
+        assertThat(caller(claims()).who()).hasToString("client:orders");
+        assertThat(caller(claims().claim("walnut_role", "admin")).who()).hasToString("admin:orders");
+        assertThat(caller(claims().subject("admin:root")).who()).hasToString("client:admin:root");
+    }
+
+    @Test
+    void aWrongClaimIsNamed() {
+        Map.of(
+                        "iss is 'other'",
+                        claims().issuer("other"),
+                        "aud is '[other]'",
+                        claims().audience("other"),
+                        "exp is missing",
+                        claims().expirationTime(null),
+                        "expired at",
+                        claims().expirationTime(Date.from(now.minusSeconds(60))),
+                        "not valid before",
+                        claims().notBeforeTime(Date.from(now.plusSeconds(60))),
+                        "walnut_role is 'peer'",
+                        claims().claim("walnut_role", "peer"),
+                        "sub is missing",
+                        claims().subject(null),
+                        "sub is 'a\\nb'",
+                        claims().subject("a\nb"),
+                        "client:former is revoked",
+                        claims().subject("former"))
+                .forEach((reason, claims) -> assertThatThrownBy(() -> caller(claims))
+                        .isInstanceOf(RefusedException.class)
+                        .hasMessageContaining(reason));
+    }
+
+    @Test
+    void aTokenWithoutTheRightSignatureIsUnknown() throws Exception {
+        for (String token : List.of(
+                "a.b.c",
+                new PlainJWT(claims().build()).serialize(),
+                sign(
+                        claims(),
+                        JWSAlgorithm.HS256,
+                        new MACSigner(key.toPublicKey().getEncoded())),
+                sign(claims(), JWSAlgorithm.ES256, new ECDSASigner(new ECKeyGenerator(Curve.P_256).generate())))) {
+            assertThatThrownBy(() -> caller(token))
+                    .hasMessageContaining("the access token is unknown")
+                    .hasMessageNotContaining(token);
+        }
+    }
+
+    @Test
+    void aCallLapsesWhenItsKeyIsRemovedOrItsTokenExpires() throws Exception {
+        Caller first = caller(claims());
+        RSAKey next = new RSAKeyGenerator(2048).generate();
+        Files.writeString(keys, new JWKSet(next).toString());
+        guard.look();
+        guard.look();
+        Caller second = caller(sign(claims(), JWSAlgorithm.RS256, new RSASSASigner(next)));
+
+        assertThat(first.hasLapsed()).isTrue();
+        assertThat(second.hasLapsed()).isFalse();
+        now = now.plusSeconds(700);
+        assertThat(second.hasLapsed()).isTrue();
+    }
+}

@@ -1,0 +1,197 @@
+package io.walnut.node.security;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+
+import io.grpc.Grpc;
+import io.grpc.ManagedChannel;
+import io.grpc.TlsChannelCredentials;
+import io.walnut.client.Tls;
+import io.walnut.client.Walnut;
+import io.walnut.node.Node;
+import io.walnut.node.certs.DevAuthority;
+import io.walnut.node.config.ConfigException;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.local.FreePorts;
+import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.pem.Pem;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
+
+/** Nodes with TLS in this process, and their CA. */
+final class SecureCluster implements AutoCloseable {
+    static final List<String> HOSTS = List.of("127.0.0.1");
+
+    final Path directory;
+    final DevAuthority authority;
+    private final int members;
+    private final List<Integer> ports;
+    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+
+    SecureCluster(Path directory, int members, String access) throws IOException {
+        this.directory = directory;
+        this.members = members;
+        this.authority = DevAuthority.at(directory.resolve("ca"));
+        this.ports = FreePorts.onLoopback(3 * members);
+        for (int n = 1; n <= members; n++) {
+            authority.issue(tls(n), "peer:n" + n, HOSTS);
+        }
+        access(access);
+    }
+
+    void access(String yaml) throws IOException {
+        Files.move(
+                Files.writeString(directory.resolve("draft"), yaml),
+                directory.resolve("access.yaml"),
+                StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    Path tls(int n) {
+        return directory.resolve("tls-n" + n);
+    }
+
+    int port(int n, String kind) {
+        return ports.get(3 * (n - 1) + List.of("client", "peer", "http").indexOf(kind));
+    }
+
+    NodeConfig config(int n, Map<String, String> more) throws ConfigException {
+        Map<String, String> keys = new HashMap<>();
+        keys.put("node.id", "n" + n);
+        keys.put("node.data-dir", directory.resolve("n" + n).toString());
+        keys.put("node.bind-host", "127.0.0.1");
+        keys.put("cluster.id", "secure");
+        keys.put(
+                "cluster.peers",
+                IntStream.rangeClosed(1, members)
+                        .mapToObj(i -> "n%d=127.0.0.1:%d:%d".formatted(i, port(i, "peer"), port(i, "client")))
+                        .collect(Collectors.joining(",")));
+        keys.put("client.port", "" + port(n, "client"));
+        keys.put("http.port", "" + port(n, "http"));
+        keys.put("wal.segment-size", "16MiB");
+        keys.put("tls.dir", tls(n).toString());
+        keys.put("access.file", directory.resolve("access.yaml").toString());
+        keys.putAll(more);
+        return NodeConfig.load(null, Map.of(), keys);
+    }
+
+    Node start(int n, Map<String, String> more) throws Exception {
+        Node node = Node.start(config(n, more), Throwable::printStackTrace);
+        opened.push(node);
+        return node;
+    }
+
+    Path issue(String who) throws IOException {
+        return authority.issue(Files.createTempDirectory(directory, "tls"), who, HOSTS);
+    }
+
+    /** Returns a directory with the CA's certificate and no identity. */
+    Path anonymous() {
+        return directory.resolve("ca");
+    }
+
+    Walnut.Builder client(Path identity) {
+        return Walnut.builder()
+                .deadline(Duration.ofSeconds(60))
+                .tls(Tls.fromDirectory(identity))
+                .endpoints(IntStream.rangeClosed(1, members)
+                        .mapToObj(n -> "127.0.0.1:" + port(n, "client"))
+                        .collect(Collectors.joining(",")));
+    }
+
+    /** Connects to the first node with gRPC alone, which shows whatever certificate it is given. */
+    ManagedChannel channel(Path identity) throws Exception {
+        ManagedChannel channel = Grpc.newChannelBuilderForAddress(
+                        "127.0.0.1",
+                        port(1, "client"),
+                        TlsChannelCredentials.newBuilder()
+                                .trustManager(trust())
+                                .keyManager(keys(identity))
+                                .build())
+                .build();
+        opened.push(channel::shutdownNow);
+        return channel;
+    }
+
+    SSLContext context(Path identity) throws Exception {
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keys(identity), trust(), null);
+        return context;
+    }
+
+    SSLSocket socket(Path identity, String port) throws Exception {
+        SSLSocket socket = (SSLSocket) context(identity).getSocketFactory().createSocket("127.0.0.1", port(1, port));
+        socket.setSoTimeout(60_000);
+        opened.push(socket);
+        return socket;
+    }
+
+    static String get(Socket socket, String path, String headers) throws IOException {
+        socket.getOutputStream().write(("GET " + path + " HTTP/1.1\r\n" + headers + "\r\n").getBytes(UTF_8));
+        return new String(socket.getInputStream().readAllBytes(), UTF_8);
+    }
+
+    private static KeyManager[] keys(Path identity) throws Exception {
+        KeyStore store = KeyStore.getInstance("JKS");
+        store.load(null, null);
+        if (Files.exists(identity.resolve("tls.crt"))) {
+            List<X509Certificate> chain = Pem.certificates(identity.resolve("tls.crt"));
+            store.setKeyEntry(
+                    "own",
+                    Pem.privateKey(identity.resolve("tls.key"), chain.getFirst()),
+                    new char[0],
+                    chain.toArray(X509Certificate[]::new));
+        }
+        KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+        keys.init(store, new char[0]);
+        return keys.getKeyManagers();
+    }
+
+    TrustManager[] trust() throws Exception {
+        KeyStore store = KeyStore.getInstance("JKS");
+        store.load(null, null);
+        store.setCertificateEntry(
+                "ca", Pem.certificates(anonymous().resolve("ca.crt")).getFirst());
+        TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+        trust.init(store);
+        return trust.getTrustManagers();
+    }
+
+    String audit(int n) {
+        try {
+            return Files.readString(directory.resolve("n" + n + "/audit.log"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    void awaitAudit(int n, String text) {
+        LoopbackCluster.await("the audit log has " + text, () -> audit(n).contains(text));
+    }
+
+    @Override
+    public void close() {
+        for (AutoCloseable part : opened) {
+            assertDoesNotThrow(part::close);
+        }
+    }
+}
