@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs the chart into a real Kubernetes by Helm, appends, deletes the leader's pod, and compares what each pod gives back.
+# Installs the chart in a real Kubernetes, appends, renews the certificates, deletes the leader's pod, and compares the records of
+# all pods. Then it switches a plaintext release to TLS.
 # The cluster must run the images of this machine's Docker engine (one node with Docker as its runtime, kind after a load,
 # ...) and have a default storage class; kubectl must be on the PATH.
 # Usage: try-on-cluster.sh KUBECONFIG

@@ -18,6 +18,34 @@ ports:
   peer: 7421
   http: 7422
 
+tls:
+  # true, false or auto. With auto, a new release uses TLS, and an upgrade leaves it on or off as it is.
+  enabled: auto
+  # A secret with ca.crt, tls.crt and tls.key for the nodes, with the common name peer:*. Empty = the chart creates a CA and
+  # certificates, and keeps them over upgrades. Set it if you deploy the output of `helm template`, which cannot keep them.
+  existingSecret: ""
+  # A secret of the same form for `kubectl exec ... walnut`, with the common name admin:NAME. Empty = the chart issues one; with
+  # existingSecret, commands in the pods can then only show the status.
+  adminSecret: ""
+  # The remaining values are for the chart's own CA.
+  # Services that get a certificate: "orders" is client:orders in the secret <name>-client-orders.
+  clients: []
+  # Further DNS names under which clients reach the nodes.
+  extraHosts: []
+  # How long a certificate is valid. The CA is valid for 3650 days.
+  days: 1825
+  # Raise it to renew all certificates. The CA stays, and the pods do not restart.
+  revision: 1
+
+# Rights of clients (SECURITY.md). Without rules or a secret, every client certificate of the CA may do everything.
+access:
+  # The access file, e.g. rights: [{who: "client:orders", logs: "orders/*", verbs: [create, append, read]}].
+  rules: {}
+  # The text of a key set for JWTs, which the rules name as jwks.json.
+  jwks: ""
+  # Instead of both: a secret with access.yaml and the key set that it names.
+  existingSecret: ""
+
 # Further configuration of every node, as in walnut.yaml (docs/CONFIGURATION.md), e.g. wal: {segment-size: 64MiB}.
 config: {}
 

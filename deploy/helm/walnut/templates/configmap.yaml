@@ -12,4 +12,12 @@ data:
         "client" (dict "port" .Values.ports.client)
         "peer" (dict "port" .Values.ports.peer)
         "http" (dict "port" .Values.ports.http) }}
+    {{- $security := include "walnut.security" . | fromYaml }}
+    {{- if or $security.secure $security.allowPlaintext }}
+    {{- $_ := set $base "config" (dict "version" 2) }}
+    {{- $_ := set $base "tls" (ternary (dict "dir" "/etc/walnut-tls") (dict "allow-plaintext" true) $security.secure) }}
+    {{- end }}
+    {{- if $security.accessSecret }}
+    {{- $_ := set $base "access" (dict "file" "/etc/walnut-access/access.yaml") }}
+    {{- end }}
     {{- mergeOverwrite $base (deepCopy .Values.config) | toYaml | nindent 4 }}

@@ -2,6 +2,12 @@
 {{- if and (not (hasPrefix "v0.0.0" .Capabilities.KubeVersion.Version)) (semverCompare "<1.20.0-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "this is Kubernetes %s; Walnut's chart needs 1.20 or later" .Capabilities.KubeVersion.Version) }}
 {{- end }}
+{{- $security := include "walnut.security" . | fromYaml }}
+{{- $scheme := ternary "HTTPS" "HTTP" $security.secure }}
+{{- $secrets := ternary (dict "tls" $security.nodeSecret "admin" $security.adminSecret) dict $security.secure }}
+{{- with $security.accessSecret }}
+{{- $_ := set $secrets "access" . }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -82,22 +88,32 @@ spec:
               value: /var/lib/walnut/data
             - name: WALNUT_HEAP
               value: {{ .Values.heap | quote }}
+            {{- if $security.secure }}
+            # For `kubectl exec ... walnut`. The certificate of an existing secret need not be valid for 127.0.0.1.
+            - name: WALNUT_CLIENT_TLS_DIR
+              value: /etc/walnut-admin
+            - name: WALNUT_ENDPOINTS
+              value: $(WALNUT_NODE_ID).{{ include "walnut.name" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.ports.client }}
+            {{- end }}
           ports:
             - {name: client, containerPort: {{ .Values.ports.client }}}
             - {name: peer, containerPort: {{ .Values.ports.peer }}}
             - {name: http, containerPort: {{ .Values.ports.http }}}
           # Recovery may take its time; liveness counts only after it.
           startupProbe:
-            httpGet: {path: /startupz, port: http}
+            httpGet: {path: /startupz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
+            {{- if $security.secure }}
+            timeoutSeconds: 2
+            {{- end }}
             failureThreshold: 300
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
           livenessProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -110,7 +126,16 @@ spec:
             - {name: data, mountPath: /var/lib/walnut}
             - {name: config, mountPath: /etc/walnut, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- /* Whole directories: Kubernetes does not update a file that is mounted with subPath. */}}
+            {{- range $volume, $secret := $secrets }}
+            - {name: {{ $volume }}, mountPath: /etc/walnut-{{ $volume }}, readOnly: true}
+            {{- end }}
       volumes:
+        {{- /* Mode 0440: the files belong to root, and the node reads them through fsGroup. */}}
+        {{- range $volume, $secret := $secrets }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ $secret | quote }}, defaultMode: 288}
+        {{- end }}
         - name: config
           configMap: {name: {{ include "walnut.name" . }}}
         - name: tmp

@@ -1,18 +1,19 @@
 package io.walnut.deploy;
 
+import static io.walnut.deploy.Manifests.YAML;
+import static io.walnut.deploy.Manifests.environment;
+import static io.walnut.deploy.Manifests.only;
+import static io.walnut.deploy.Manifests.resources;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.marcnuri.helm.Helm;
 import com.marcnuri.helm.LintResult;
 import com.marcnuri.helm.TemplateCommand;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,7 +22,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The chart as Helm itself lints and renders it. */
 class HelmChartTest {
     private static final Path CHART = Path.of("helm", "walnut").toAbsolutePath();
-    private static final YAMLMapper YAML = new YAMLMapper();
 
     private final Helm helm = new Helm(CHART);
 
@@ -181,8 +181,45 @@ class HelmChartTest {
         assertThatThrownBy(() -> render("replicas=2")).hasMessageContaining("replicas");
     }
 
+    @Test
+    void existingSecretsAreMountedWholeAndNoneIsCreated() throws IOException {
+        List<JsonNode> resources = render("tls.adminSecret=operator", "access.existingSecret=rules");
+        JsonNode pod = only(resources, "StatefulSet").at("/spec/template/spec");
+
+        assertThat(resources)
+                .noneMatch(resource -> resource.at("/kind").asText().equals("Secret"));
+        assertThat(pod.findValuesAsText("secretName")).containsExactlyInAnyOrder("nodes", "operator", "rules");
+        assertThat(pod.findValues("defaultMode")).extracting(JsonNode::asInt).containsOnly(0440);
+        assertThat(pod.findValues("subPath")).isEmpty();
+        assertThat(pod.findValuesAsText("scheme")).containsExactly("HTTPS", "HTTPS", "HTTPS");
+    }
+
+    @Test
+    void aReleaseWithoutTlsSaysThatItAllowsPlaintext() throws IOException {
+        List<JsonNode> resources = render("tls.enabled=false", "tls.existingSecret=");
+        JsonNode config = YAML.readTree(
+                only(resources, "ConfigMap").at("/data/walnut.yaml").asText());
+        JsonNode set = only(resources, "StatefulSet");
+
+        assertThat(config.at("/tls")).isEqualTo(YAML.readTree("allow-plaintext: true"));
+        assertThat(set.findValuesAsText("scheme")).containsExactly("HTTP", "HTTP", "HTTP");
+        assertThat(set.toString()).doesNotContain("secret", "TLS");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "tls.enabled=false tls.existingSecret= access.existingSecret=rules, need TLS",
+        "tls.clients[0]=orders, tls.clients needs",
+        "access.existingSecret=rules access.rules.revoked[0]=client:old, remove one or the other",
+        "access.jwks=keys, without access.rules"
+    })
+    void securityValuesThatWouldHaveNoEffectAreRefused(String settings, String reason) {
+        assertThatThrownBy(() -> render(settings.split(" "))).hasMessageContaining(reason);
+    }
+
+    /** Uses an existing secret, because generating keys is slow. {@link PackagedNodeTest} covers that. */
     private TemplateCommand template() {
-        return helm.template().withName("walnut").withNamespace("logs");
+        return helm.template().withName("walnut").withNamespace("logs").set("tls.existingSecret", "nodes");
     }
 
     private List<JsonNode> render(String... settings) throws IOException {
@@ -194,36 +231,9 @@ class HelmChartTest {
         return resources(template);
     }
 
-    private static List<JsonNode> resources(TemplateCommand template) throws IOException {
-        var resources = new ArrayList<JsonNode>();
-        try (var documents = YAML.readerFor(JsonNode.class).<JsonNode>readValues(template.call())) {
-            documents.forEachRemaining(document -> {
-                if (document.isObject()) {
-                    resources.add(document);
-                }
-            });
-        }
-        return resources;
-    }
-
-    private static JsonNode only(List<JsonNode> resources, String kind) {
-        List<JsonNode> found = resources.stream()
-                .filter(resource -> resource.at("/kind").asText().equals(kind))
-                .toList();
-        assertThat(found).as(kind).hasSize(1);
-        return found.getFirst();
-    }
-
     private static List<String> peers(JsonNode set) {
         JsonNode container = set.at("/spec/template/spec/containers/0");
         return List.of(
                 environment(container, "WALNUT_PEERS").at("/value").asText().split(","));
-    }
-
-    private static JsonNode environment(JsonNode container, String name) {
-        return StreamSupport.stream(container.at("/env").spliterator(), false)
-                .filter(variable -> variable.at("/name").asText().equals(name))
-                .findFirst()
-                .orElseThrow();
     }
 }

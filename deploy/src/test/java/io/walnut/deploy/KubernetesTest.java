@@ -1,10 +1,12 @@
 package io.walnut.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.marcnuri.helm.Helm;
+import com.marcnuri.helm.UpgradeCommand;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,7 +19,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -41,8 +42,7 @@ class KubernetesTest {
             "WALNUT_TEST_KUBECONFIG must name the configuration of a cluster"));
     private final ObjectMapper json = new ObjectMapper();
 
-    @BeforeEach
-    void install() throws Exception {
+    private void install(String tls) throws Exception {
         remove();
         new Helm(CHART)
                 .install()
@@ -57,7 +57,18 @@ class KubernetesTest {
                 .set("resources.requests.memory", "384Mi")
                 .set("persistence.size", "1Gi")
                 .set("persistence.takeOwnership", true)
+                .set("tls.enabled", tls)
                 .call();
+        awaitReady(3);
+    }
+
+    private UpgradeCommand upgrade() {
+        return new Helm(CHART)
+                .upgrade()
+                .withKubeConfig(kubeconfig)
+                .withName(RELEASE)
+                .withNamespace(NAMESPACE)
+                .reuseValues();
     }
 
     @AfterEach
@@ -67,11 +78,13 @@ class KubernetesTest {
 
     @Test
     @Timeout(value = 15, unit = TimeUnit.MINUTES)
-    void aDeletedPodComesBackAndNothingIsLost() throws Exception {
-        awaitReady(3);
+    void nothingIsLostOverARenewalAndADeletedPod() throws Exception {
+        install("auto");
         walnut(RELEASE + "-0", "", "log", "create", LOG);
         List<String> lines = new ArrayList<>();
         append(lines, RELEASE + "-1", 1_000);
+
+        renewCertificates();
 
         String leader = leader();
         String uid = podUid(leader);
@@ -90,6 +103,66 @@ class KubernetesTest {
                             .equals(expected));
         }
         System.out.println(walnut(leader, "", "cluster", "status"));
+    }
+
+    @Test
+    @Timeout(value = 15, unit = TimeUnit.MINUTES)
+    void aPlaintextReleaseSwitchesToTlsOnlyOnRequestAndWhileItIsStopped() throws Exception {
+        install("false");
+        walnut(RELEASE + "-0", "before\n", "append", "--create", LOG);
+
+        upgrade().set("tls.enabled", "auto").call();
+        assertThat(kubectl("-n", NAMESPACE, "get", "configmap", RELEASE, "--output=jsonpath={.data}"))
+                .contains("allow-plaintext: true");
+        assertThatThrownBy(upgrade().set("tls.enabled", true)::call).hasMessageContaining("--replicas=0");
+
+        kubectl("-n", NAMESPACE, "scale", "statefulset/" + RELEASE, "--replicas=0");
+        awaitReady(0);
+        upgrade().set("tls.enabled", true).call();
+        awaitReady(3);
+
+        assertThat(servedCertificate(RELEASE + "-1")).isEqualTo(secret("tls.crt"));
+        assertThat(walnut(RELEASE + "-1", "", "read", LOG)).isEqualTo("before\n");
+    }
+
+    private void renewCertificates() throws Exception {
+        String pod = RELEASE + "-2"; // a rolling update would replace it first
+        String uid = podUid(pod);
+        String ca = secret("ca.crt");
+        String first = secret("tls.crt");
+        upgrade().set("tls.clients[0]", "orders").call();
+        assertThat(secret("tls.crt")).isEqualTo(first);
+
+        upgrade().set("tls.revision", 2).call();
+        String second = secret("tls.crt");
+        assertThat(second).isNotEqualTo(first);
+        assertThat(secret("ca.crt")).isEqualTo(ca);
+        // A change of the pod makes the kubelet update its volumes now, not within a minute or two.
+        kubectl("-n", NAMESPACE, "annotate", "pod", pod, "renewed=true");
+        await(pod + " serves the new certificate", () -> servedCertificate(pod).equals(second));
+        assertThat(podUid(pod)).isEqualTo(uid);
+    }
+
+    private String secret(String file) throws Exception {
+        return kubectl(
+                "-n",
+                NAMESPACE,
+                "get",
+                "secret",
+                RELEASE + "-tls",
+                "--template={{index .data `" + file + "` | base64decode}}");
+    }
+
+    private String servedCertificate(String pod) throws Exception {
+        return kubectl(
+                "-n",
+                NAMESPACE,
+                "exec",
+                pod,
+                "--",
+                "sh",
+                "-c",
+                "openssl s_client -alpn h2 -connect 127.0.0.1:7420 | openssl x509");
     }
 
     private void append(List<String> all, String pod, int count) throws Exception {

@@ -1,0 +1,53 @@
+{{/*
+The values "tls" and "access", as YAML, with what follows from them and from the installed release:
+  secure          whether the nodes use TLS
+  allowPlaintext  whether their configuration says tls.allow-plaintext
+  nodeSecret, adminSecret, accessSecret  the secrets to mount
+The defaults of values.yaml are repeated here, because `helm upgrade --reuse-values` uses those of the installed chart.
+*/}}
+{{- define "walnut.security" -}}
+{{- $name := include "walnut.name" . }}
+{{- $tls := .Values.tls | default dict }}
+{{- $access := .Values.access | default dict }}
+{{- $enabled := ternary (toString $tls.enabled) "auto" (kindIs "bool" $tls.enabled) }}
+{{- $installed := include "walnut.installed" (list $ "ConfigMap" $name) | fromJson | dig "data" "walnut.yaml" "" | fromYaml }}
+{{- $wasSecure := ne (dig "tls" "dir" "" $installed) "" }}
+{{- $secure := ternary (or $wasSecure (empty $installed)) (eq $enabled "true") (eq $enabled "auto") }}
+
+{{- if and $installed (ne $secure $wasSecure) }}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
+{{- fail (printf "nodes with and without TLS cannot talk to each other, so all must stop before tls.enabled changes. Run 'kubectl -n %s scale statefulset/%s --replicas=0' and repeat the upgrade; the volumes stay" .Release.Namespace $name) }}
+{{- end }}
+{{- end }}
+{{- if and (not $secure) (or $access.rules $access.existingSecret $tls.existingSecret $tls.adminSecret $tls.clients) }}
+{{- fail "access, tls.existingSecret, tls.adminSecret and tls.clients need TLS, which is off in this release. Set tls.enabled=true, or remove them" }}
+{{- end }}
+{{- if and $tls.existingSecret $tls.clients }}
+{{- fail "tls.clients needs the chart's own CA, but tls.existingSecret is set. Issue the clients' certificates with the CA of that secret" }}
+{{- end }}
+{{- if and $access.existingSecret (or $access.rules $access.jwks) }}
+{{- fail "access.existingSecret is set together with access.rules or access.jwks; remove one or the other" }}
+{{- end }}
+{{- if and $access.jwks (not $access.rules) }}
+{{- fail "access.jwks has no effect without access.rules; add jwt: {keys: jwks.json, ...} to those" }}
+{{- end }}
+
+{{- /* A release from before TLS keeps its configuration, which an older image can read, unless quotas make it a new one. */}}
+{{- dict
+    "secure" $secure
+    "allowPlaintext" (or (eq $enabled "false") (dig "tls" "allow-plaintext" false $installed) (hasKey .Values.config "quota"))
+    "nodeSecret" ($tls.existingSecret | default (print $name "-tls"))
+    "adminSecret" (coalesce $tls.adminSecret $tls.existingSecret (print $name "-admin"))
+    "accessSecret" (ternary $access.existingSecret (print $name "-access") (empty $access.rules))
+    "tls" (merge (deepCopy $tls) (dict "days" 1825 "revision" 1))
+    "access" $access | toYaml }}
+{{- end }}
+
+{{/*
+Takes (list $ KIND NAME) and returns that object of the installed release as JSON, or {}. Only an upgrade looks it up: rendering
+with helm-java would otherwise connect to the user's current cluster.
+*/}}
+{{- define "walnut.installed" -}}
+{{- $release := (first .).Release }}
+{{- if $release.IsUpgrade }}{{ lookup "v1" (index . 1) $release.Namespace (last .) | toJson }}{{ else }}{}{{ end }}
+{{- end }}
