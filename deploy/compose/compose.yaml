@@ -12,8 +12,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   healthcheck:
-    # What /readyz says, by bash alone: the image has no HTTP client, and starting a JVM every few seconds is dear.
-    test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/7422 && printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3 && head -1 <&3 | grep -q ' 200 '"]
+    test: [CMD, walnut-ready]
     interval: 5s
     timeout: 3s
     retries: 3
@@ -23,6 +22,8 @@ x-environment: &environment
   WALNUT_CLUSTER_ID: walnut-compose
   WALNUT_PEERS: n1=n1:7421:7420,n2=n2:7421:7420,n3=n3:7421:7420
   WALNUT_DATA_DIR: /var/lib/walnut/data
+  # The ports are published on loopback only. docs/INSTALL.md shows how to turn on TLS.
+  WALNUT_TLS_ALLOW_PLAINTEXT: "true"
   WALNUT_HEAP: 512m
 
 services:

@@ -1,5 +1,7 @@
 # Configuration of one node: bin/walnut server --config conf/walnut.yaml
 # docs/CONFIGURATION.md describes every key. --print-config shows the values in effect.
+config:
+  version: 2
 node:
   id: n1                      # different on each node
   data-dir: /var/lib/walnut
@@ -9,3 +11,8 @@ cluster:
     - {id: n1, peer-address: "host1:7421", client-address: "host1:7420"}
     - {id: n2, peer-address: "host2:7421", client-address: "host2:7420"}
     - {id: n3, peer-address: "host3:7421", client-address: "host3:7420"}
+tls:
+  dir: /etc/walnut/tls        # ca.crt, tls.crt and tls.key of this node: see SECURITY.md
+  # allow-plaintext: true     # instead of dir, if everyone who reaches the ports may do everything
+# access:
+#   file: /etc/walnut/access.yaml

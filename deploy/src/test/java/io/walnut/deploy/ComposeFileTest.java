@@ -35,6 +35,6 @@ class ComposeFileTest {
         assertThat(node.at("/image").asText()).doesNotContain("latest");
         assertThat(node.at("/read_only").asBoolean()).isTrue();
         assertThat(node.at("/cap_drop/0").asText()).isEqualTo("ALL");
-        assertThat(node.at("/healthcheck/test/3").asText()).contains("/readyz", "7422");
+        assertThat(node.at("/healthcheck/test/1").asText()).isEqualTo("walnut-ready");
     }
 }

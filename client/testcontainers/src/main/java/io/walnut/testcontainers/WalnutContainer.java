@@ -9,7 +9,7 @@ import org.testcontainers.images.builder.Transferable;
 import org.testcontainers.utility.DockerImageName;
 
 /**
- * A cluster of one node in a container. {@link #start} returns when it accepts appends.
+ * A cluster of one node in a container, without TLS. {@link #start} returns when it accepts appends.
  *
  * <pre>{@code
  * try (WalnutContainer node = new WalnutContainer("walnut:local")) {
@@ -36,6 +36,8 @@ public final class WalnutContainer extends GenericContainer<WalnutContainer> {
     public WalnutContainer(DockerImageName image) {
         super(image);
         withExposedPorts(CLIENT_PORT, HTTP_PORT);
+        // A variable, because an image from before TLS would refuse the key in its file.
+        withEnv("WALNUT_TLS_ALLOW_PLAINTEXT", "true");
         waitingFor(Wait.forHttp("/readyz").forPort(HTTP_PORT));
         // The node advertises its mapped port to clients, and Docker chooses that port only when the container starts.
         withCreateContainerCmdModifier(command -> command.withEntrypoint(
