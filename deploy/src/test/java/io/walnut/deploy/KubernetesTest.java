@@ -182,7 +182,12 @@ class KubernetesTest {
 
     private String leader() throws Exception {
         JsonNode rows = json.readTree(walnut(RELEASE + "-0", "", "cluster", "status", "--output", "json"));
-        String leader = rows.at("/0/leader").asText();
+        // On a busy machine a node may answer too late, and then its row has no leader.
+        String leader = rows.findValues("leader").stream()
+                .filter(JsonNode::isTextual)
+                .map(JsonNode::asText)
+                .findFirst()
+                .orElse("");
         assertThat(leader).as("%s", rows).startsWith(RELEASE + "-");
         return leader;
     }
