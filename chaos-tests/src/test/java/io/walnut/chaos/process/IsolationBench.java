@@ -1,5 +1,9 @@
 package io.walnut.chaos.process;
 
+import java.util.concurrent.ThreadLocalRandom;
+import java.net.InetAddress;
+import io.walnut.client.HostPort;
+import java.net.Socket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.cli.bench.EndToEnd;
@@ -44,7 +48,7 @@ class IsolationBench {
 
     /** What one thread of the disturbing client does until it is interrupted. */
     private interface Work {
-        void run(Walnut client, String node, LongAdder records) throws InterruptedException;
+        void run(Walnut client, String node, LongAdder records) throws InterruptedException, IOException;
     }
 
     private static final class Row {
@@ -69,7 +73,7 @@ class IsolationBench {
                 new Row("slow readers", 3, reader(Duration.ofMillis(20))),
                 new Row("stopped readers", 3, reader(Duration.ofHours(1))),
                 new Row("flood of bytes", 4, flood(64 << 10)),
-                new Row("flood of requests", 32, flood(10)));
+                new Row("flood of requests", 32, flood(10)), new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)));
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .with("quota.client-bytes", QUOTA_BYTES)
                 .with("quota.client-requests", QUOTA_REQUESTS);
@@ -173,7 +177,24 @@ class IsolationBench {
         };
     }
 
-    private static double p99(Histogram latencies) {
+    /** Opens a connection every 5 ms. Half of them send random bytes, and the others stay silent. */
+ private static void garbage(String node, LongAdder connections) throws InterruptedException, IOException {
+   byte[] bytes = new byte[4096];
+   List<Socket> open = new ArrayList<>();
+   try {
+     while (true) {
+       open.add(new Socket(InetAddress.getLoopbackAddress(), HostPort.parse(node).port()));
+       ThreadLocalRandom.current().nextBytes(bytes);
+       open.getLast().getOutputStream().write(bytes, 0, open.size() % 2 * bytes.length);
+       connections.increment();
+       Thread.sleep(5);
+     }
+   } finally {
+     for (Socket socket : open) { socket.close(); }
+   }
+ }
+
+ private static double p99(Histogram latencies) {
         return latencies.getValueAtPercentile(99) / 1e6;
     }
 

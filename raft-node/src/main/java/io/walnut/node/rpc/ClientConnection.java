@@ -42,8 +42,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
     private final AtomicLong unweighed = new AtomicLong();
     private final AtomicBoolean weighing = new AtomicBoolean();
-    /** Written by the channel's thread. */
-    private volatile long weight;
+    
 
     ClientConnection(Visitor visitor, Channel channel, ClientPort port) {
         this.visitor = visitor;
@@ -82,9 +81,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    long weight() {
-        return weight;
-    }
+    
 
     void weighSoon() {
         if (weighing.compareAndSet(false, true)) {
@@ -99,12 +96,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private void weigh() {
         weighing.set(false);
         unweighed.set(0);
-        long before = weight;
-        weight = channel.isOpen()
-                ? unread() + calls.stream().mapToLong(Call::weight).sum()
-                : 0;
-        port.weighed(this, weight - before);
-    }
+        port.weighed(this, channel.isOpen() ? unread() + calls.stream().mapToLong(Call::weight).sum() : 0);
+}
 
     /** Returns the bytes that have arrived and that no call has asked for. */
     private long unread() {

@@ -1,5 +1,7 @@
 package io.walnut.node.rpc;
 
+import java.util.HashMap;
+import java.util.Collections;
 import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
@@ -22,13 +24,11 @@ import io.walnut.node.security.Right;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 
 /** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link Door} does the TLS. Thread-safe. */
 final class ClientPort extends ServerTransportFilter implements AutoCloseable {
@@ -52,7 +52,9 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     /** By remote and local address, which is all that gRPC tells of a socket. */
     private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
 
-    private final AtomicLong weight = new AtomicLong();
+    // Guarded by this.
+ private final Map<ClientConnection, Long> weights = new HashMap<>();
+ private long total;
 
     /** @param mostBytes the memory that the calls of all connections may hold */
     ClientPort(SecurityConfig limits, long mostBytes, Guard guard, NodeMetrics metrics) {
@@ -134,23 +136,22 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     }
 
     /** When the connections hold too much, closes the heaviest, but only right after it was weighed. */
-    void weighed(ClientConnection connection, long growth) {
-        if (weight.addAndGet(growth) <= mostBytes) {
-            return;
-        }
-        connections.values().stream()
-                .filter(other -> other.weight() > connection.weight())
-                .max(Comparator.comparingLong(ClientConnection::weight))
-                .ifPresentOrElse(ClientConnection::weighSoon, () -> {
-                    if (connection.weight() > 0) {
-                        connection.visitor.expel(
-                                "waiting requests and unread answers take more than " + (mostBytes >> 20)
-                                        + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
-                    }
-                });
-    }
+    void weighed(ClientConnection connection, long weight) {
+  ClientConnection heaviest;
+  synchronized (this) {
+    Long before = weight == 0 ? weights.remove(connection) : weights.put(connection, weight);
+    total += weight - (before == null ? 0 : before);
+    if (total <= mostBytes) { return; }
+    heaviest = Collections.max(weights.entrySet(), Map.Entry.comparingByValue()).getKey();
+  }
+  if (heaviest.equals(connection)) {
+     connection.visitor.expel("waiting requests and unread answers take more than " + (mostBytes >> 20) + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
+  } else {
+     heaviest.weighSoon();
+  }
+ }
 
-    @Override
+ @Override
     public void close() {
         door.close();
         threads.close();

@@ -15,7 +15,7 @@ final class Reloading<T> {
     private static final Logger LOG = LoggerFactory.getLogger(Reloading.class);
 
     interface Loader<T> {
-        /** @param watch must be given each file before it is read, and returns it */
+        /** Passes each file through {@code watch} before it reads it. */
         T load(UnaryOperator<Path> watch) throws IOException;
     }
 

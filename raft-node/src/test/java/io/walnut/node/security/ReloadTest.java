@@ -103,7 +103,7 @@ class ReloadTest {
                 "rights: [{who: [%s], logs: log, verbs: [read, append]}]\ntokens: [{who: client:b, sha256: %s}]\nrevoked: [%s]";
         AtomicReference<String> token = new AtomicReference<>("first-secret");
         try (SecureCluster cluster = new SecureCluster(
-                        directory, 1, access.formatted("client:a, client:b", AccessRules.sha256(token.get()), ""));
+                        directory, 1, access.formatted("client:a, client:b", AccessRules.sha256("first-secret"), ""));
                 Walnut loses = cluster.client(cluster.issue("client:a")).build();
                 Walnut revoked = cluster.client(cluster.issue("admin:former")).build();
                 Walnut keepsToken = cluster.client(cluster.anonymous())
@@ -129,7 +129,7 @@ class ReloadTest {
                     "admin:former"));
             cluster.awaitAudit(1, "admin:former is revoked");
             token.set("second-secret");
-            cluster.access(access.formatted("client:b", AccessRules.sha256(token.get()), "admin:former"));
+            cluster.access(access.formatted("client:b", AccessRules.sha256("second-secret"), "admin:former"));
             LoopbackCluster.await(
                     "the second reload",
                     () -> cluster.audit(1)
@@ -178,7 +178,7 @@ class ReloadTest {
             assertThat(metrics.registry().gauge("walnut_reload_failed").getValue())
                     .isEqualTo(1);
             proof.check();
-            now.set(now.get().plus(Duration.ofDays(366)));
+            now.set(Instant.now().plus(Duration.ofDays(366)));
             assertThatThrownBy(proof::check).hasMessageContaining("expired at");
         }
     }
