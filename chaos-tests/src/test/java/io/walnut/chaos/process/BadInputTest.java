@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -23,6 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -33,6 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * message says what was found, what was expected and what to do, there is no stack trace, and the logs are as before.
  */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class BadInputTest {
     private static final String KEPT = "kept";
     private static final List<String> KEPT_RECORDS = List.of("one", "two", "three");
@@ -268,6 +269,6 @@ class BadInputTest {
     }
 
     private static String line(int i) {
-        return String.format(Locale.ROOT, "line %09d of a file that is large enough to be interrupted", i);
+        return "line " + (100_000_000 + i) + " of a file that is large enough to be interrupted";
     }
 }

@@ -24,10 +24,12 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A node's own idea of the time is what its clock was set to, while it runs, and the cluster goes on. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class ClockTest {
     private static final Duration DAY = Duration.ofDays(1);
     private static final Duration NEAR = Duration.ofMinutes(10);

@@ -25,10 +25,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A follower comes back and needs a record that is damaged on the leader, which therefore tries again and again. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class DamagedLeaderTest {
     private static final String LOG = "log";
     private static final String HEAP = "320m";
@@ -45,14 +47,13 @@ class DamagedLeaderTest {
 
     @Test
     void theFollowerKeepsItsHeapAndCatchesUpAndCountsAgainWhenTheRecordIsRepaired() throws Exception {
-        LocalCluster.Settings settings =
-                LocalCluster.Settings.ofNodes(3).heap(HEAP).with("wal.segment-size", "16MiB");
+        LocalCluster.Settings settings = LogContent.steadyNodes().heap(HEAP).with("wal.segment-size", "16MiB");
         try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), settings);
                 Walnut walnut = LogContent.connect(cluster)) {
             cluster.start();
             cluster.awaitReady(Duration.ofSeconds(60));
             walnut.createLog(LOG);
-            NodeLayout leader = cluster.node(walnut.status().leaderId());
+            NodeLayout leader = cluster.node(LogContent.leader(walnut));
             List<NodeLayout> followers = cluster.nodes().stream()
                     .filter(node -> !node.id().equals(leader.id()))
                     .toList();

@@ -23,6 +23,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * random and begin again: every order has one invoice, in its order.
  */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class ExactlyOnceTest {
     private static final int ORDERS = 3_000;
     private static final Duration LEASE = Duration.ofSeconds(2);

@@ -3,7 +3,6 @@ package io.walnut.chaos.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
-import io.walnut.client.ClusterStatus;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
@@ -27,10 +26,12 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three processes, each on a small file system of its own, which somebody else fills. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class FullDiskTest {
     private static final String LOG = "full";
     /** What of it is in doubt is nothing to the log that is compared. */
@@ -129,14 +130,14 @@ class FullDiskTest {
     @Test
     void theLeadersDiskIsFullAndTheClusterGoesOn() throws Exception {
         append(LINES, 0);
-        String full = walnut.status().leaderId();
+        String full = LogContent.leader(walnut);
         Path ballast = disk(full).fill(1 << 20);
         Await.until(full + " says that it is full", () -> saysFull(full));
 
         append(LINES, 0);
         append(LARGE_LINES, LARGE_LINE);
 
-        assertThat(walnut.status().leaderId()).isNotEqualTo(full);
+        assertThat(LogContent.leader(walnut)).isNotEqualTo(full);
         assertThat(program("cluster", "status").expect(0).out()).contains(" full ");
         assertThat(output(full)).contains("storage=full", "free or add room");
 
@@ -149,7 +150,7 @@ class FullDiskTest {
     @Test
     void aTailLeavesAFollowerThatCannotStoreEntries() throws Exception {
         append(LINES, 0);
-        String leader = walnut.status().leaderId();
+        String leader = LogContent.leader(walnut);
         NodeLayout full = cluster.nodes().stream()
                 .filter(node -> !node.id().equals(leader))
                 .findFirst()
@@ -170,7 +171,9 @@ class FullDiskTest {
                 assertThat(next(tail)).isEqualTo(line);
             }
 
-            assertThat(walnut.status(full.endpoint()).notReady()).contains("has not applied what was committed");
+            Await.until(
+                    full.id() + " says that it is behind",
+                    () -> walnut.status(full.endpoint()).notReady().contains("has not applied what was committed"));
             Files.delete(ballast);
             Await.until(
                     full.id() + " is ready again",
@@ -196,7 +199,7 @@ class FullDiskTest {
     @Test
     void aMajorityOfTheDisksIsFull() throws Exception {
         append(LINES, 0);
-        String leader = walnut.status().leaderId();
+        String leader = LogContent.leader(walnut);
         refusedWhileFull(cluster.nodes().stream()
                 .map(NodeLayout::id)
                 .filter(id -> !id.equals(leader))
@@ -214,13 +217,14 @@ class FullDiskTest {
 
         Path file = directory.resolve("refused.txt");
         Files.writeString(file, "never appended\n");
+        Program create = Program.start(
+                List.of("--endpoints", cluster.endpoints(), "--deadline", "8s", "log", "create", "another"));
         program("--deadline", "8s", "append", LOG, file.toString())
                 .expect(4)
                 .says("no line is acknowledged", "no other line of this run is in the log")
                 .says("full", "free or add room", "trim or remove logs");
-        program("--deadline", "8s", "log", "create", "another").expect(4).says("full");
-        ClusterStatus status = walnut.status();
-        assertThat(status.leaderId()).isNotEmpty();
+        create.await(LIMIT).expect(4).says("full");
+        Await.until("a leader", () -> !walnut.status().leaderId().isEmpty());
 
         for (Path file2 : ballast) {
             Files.delete(file2);
@@ -253,16 +257,13 @@ class FullDiskTest {
      * Who is elected now must still find room for the first entry of its term: without it there would be no reads, nor a trim.
      */
     private void electAnew(List<String> nodes) throws Exception {
-        ClusterStatus before = walnut.status();
-        List<String> followers =
-                nodes.stream().filter(id -> !id.equals(before.leaderId())).toList();
+        String before = LogContent.leader(walnut);
+        List<String> followers = nodes.stream().filter(id -> !id.equals(before)).toList();
         for (String follower : followers) {
             cluster.signal(follower, "STOP");
         }
-        String leader = cluster.node(before.leaderId()).endpoint();
-        Await.until(
-                before.leaderId() + " gives up",
-                () -> !walnut.status(leader).role().equals("leader"));
+        String leader = cluster.node(before).endpoint();
+        Await.until(before + " gives up", () -> !walnut.status(leader).role().equals("leader"));
         for (String follower : followers) {
             cluster.signal(follower, "CONT");
         }

@@ -27,10 +27,12 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three processes, each on a disk of its own that can stop answering. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class HangingDiskTest {
     private static final String LOG = "log";
 
@@ -117,7 +119,7 @@ class HangingDiskTest {
     @Test
     void anotherNodeLeadsWhileTheLeadersDiskHangs() throws Exception {
         append(100);
-        NodeLayout sick = cluster.node(walnut.status().leaderId());
+        NodeLayout sick = cluster.node(LogContent.leader(walnut));
         LoopDisk disk = Objects.requireNonNull(disks.get(sick.id()));
 
         disk.freeze();
@@ -132,6 +134,9 @@ class HangingDiskTest {
         assertThat(next)
                 .as("who leads while the disk of " + sick.id() + " hangs")
                 .isNotEmpty();
+        Await.until(
+                "the hang is noticed",
+                () -> walnut.status(sick.endpoint()).notReady().contains("does not answer"));
         HttpResponse<String> ready = probe(sick, "/readyz");
         assertThat(ready.statusCode()).isEqualTo(503);
         assertThat(ready.body()).contains("the disk of node " + sick.id() + " does not answer");

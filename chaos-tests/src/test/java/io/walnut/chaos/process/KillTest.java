@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * tests do what {@code walnut demo --kills 20} does, by hand or in the profile {@code slow}.
  */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class KillTest {
     private static final int KILLS_IN_EVERY_BUILD = 2;
     private static final int KILLS_IN_THE_SLOW_PROFILE = 20;

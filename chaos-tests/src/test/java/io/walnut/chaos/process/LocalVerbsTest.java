@@ -20,10 +20,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code walnut up}, {@code down} and {@code demo}, used as they are not meant to be. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class LocalVerbsTest {
     /** Of the first node; those of the second are ten higher. Below what the system gives to clients. */
     private static final int PORT = 27_420;
@@ -130,7 +132,12 @@ class LocalVerbsTest {
             Program first = Program.start(arguments);
             first.stdin().close();
             Await.until("the first is at work", () -> Files.exists(cluster.resolve("n1/walnut.yaml")));
-            Program.run(arguments).expect(1).says("another 'walnut up' is running in " + cluster);
+            first.signal("STOP"); // or it could finish before the second has started
+            try {
+                Program.run(arguments).expect(1).says("another 'walnut up' is running in " + cluster);
+            } finally {
+                first.signal("CONT");
+            }
             first.await(Duration.ofSeconds(60)).expect(0);
         } finally {
             down(cluster);

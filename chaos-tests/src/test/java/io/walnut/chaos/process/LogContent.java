@@ -1,5 +1,6 @@
 package io.walnut.chaos.process;
 
+import io.walnut.chaos.Await;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
@@ -10,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** What a log holds, read by a client of its own, apart from the program that is tested. */
 final class LogContent {
@@ -23,6 +25,19 @@ final class LogContent {
                 .endpoints(cluster.endpoints())
                 .deadline(DEADLINE)
                 .build();
+    }
+
+    /** Three nodes that keep their leader on a busy machine. */
+    static LocalCluster.Settings steadyNodes() {
+        return LocalCluster.Settings.ofNodes(3).with("raft.election-timeout", "2s");
+    }
+
+    /** Waits until there is a leader, and returns its id. */
+    static String leader(Walnut walnut) throws Exception {
+        return Await.present(
+                "a leader",
+                DEADLINE,
+                () -> Optional.of(walnut.status().leaderId()).filter(id -> !id.isEmpty()));
     }
 
     /** Every record from where the log begins to its end, as text. */

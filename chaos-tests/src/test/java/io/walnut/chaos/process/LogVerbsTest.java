@@ -14,10 +14,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The verbs that manage a log, as an operator types them. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class LogVerbsTest {
     @TempDir
     static Path directory;

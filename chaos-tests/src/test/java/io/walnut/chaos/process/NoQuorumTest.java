@@ -14,10 +14,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Two of three nodes are killed: appends end by their deadline and say what is known; afterwards nothing is lost or doubled. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class NoQuorumTest {
     private static final String LOG = "quorum";
     private static final Duration DEADLINE = Duration.ofSeconds(6);
@@ -29,8 +31,7 @@ class NoQuorumTest {
 
     @Test
     void anAppendWithoutAMajorityEndsByItsDeadlineAndSaysThatItsOutcomeIsUnknown() throws Exception {
-        try (LocalCluster cluster =
-                LocalCluster.create(directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3))) {
+        try (LocalCluster cluster = LocalCluster.create(directory.resolve("cluster"), LogContent.steadyNodes())) {
             cluster.start();
             cluster.awaitReady(Duration.ofSeconds(60));
             try (Walnut walnut = LogContent.connect(cluster)) {
@@ -61,7 +62,7 @@ class NoQuorumTest {
         lines.write("acknowledged\n".getBytes(StandardCharsets.UTF_8));
         lines.flush();
         Await.until("the first line", () -> walnut.describe(LOG).endOffset() == 1);
-        String leader = walnut.status().leaderId();
+        String leader = LogContent.leader(walnut);
         for (NodeLayout node : cluster.nodes()) {
             if (!node.id().equals(leader)) {
                 cluster.kill(node.id());
@@ -76,6 +77,9 @@ class NoQuorumTest {
                 .says("the first line is acknowledged in log 'quorum', up to offset 0")
                 .says("the outcome of the next line is unknown", "outcome unknown after 6 s");
         assertThat(Duration.ofNanos(System.nanoTime() - from)).isLessThan(DEADLINE.plus(SLACK));
+        Await.until(
+                "the leader steps down",
+                () -> !walnut.status(cluster.node(leader).endpoint()).role().equals("leader"));
     }
 
     /** What was not sent is not in doubt. */

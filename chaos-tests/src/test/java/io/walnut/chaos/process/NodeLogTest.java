@@ -24,10 +24,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What three processes log while nothing is wrong with them. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class NodeLogTest {
     private static final String LOG = "log";
     private static final int HANG_UPS = 50;
@@ -101,7 +103,12 @@ class NodeLogTest {
 
     @Test
     void aChangeOfLeadershipIsLoggedOnEveryNodeAndAnOrderlyStopLeavesNoStackTraces() throws Exception {
-        String first = walnut.status().leaderId();
+        String first = LogContent.leader(walnut);
+        for (NodeLayout node : cluster.nodes()) {
+            Await.until(
+                    node.id() + " logs that " + first + " leads",
+                    () -> log(node).contains(" leader=" + first));
+        }
         AtomicLong appended = new AtomicLong();
         List<Thread> load = Stream.generate(() -> Thread.ofVirtual().start(() -> appendUntilInterrupted(appended)))
                 .limit(APPENDERS)
@@ -111,9 +118,9 @@ class NodeLogTest {
         cluster.stop(first);
         long before = appended.get();
         Await.until("appends at the next leader", () -> appended.get() > before + 100);
-        String next = walnut.status().leaderId();
+        String next = LogContent.leader(walnut);
         for (NodeLayout node : cluster.nodes()) {
-            assertThat(log(node)).as("the log of " + node.id()).contains(" leader=" + first);
+
             if (!node.id().equals(first)) {
                 Await.until(
                         node.id() + " logs that " + next + " leads",

@@ -37,10 +37,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The example in client/examples/orders has each order once, whatever is killed. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class OrderServiceTest {
     private static final String SOURCE = "../client/examples/orders/OrderService.java";
     private static final String CLASS_PATH = System.getProperty("java.class.path");

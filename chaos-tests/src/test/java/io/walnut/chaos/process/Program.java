@@ -80,11 +80,15 @@ final class Program {
 
     /** Ctrl-C, as a terminal sends it. */
     void interrupt() throws IOException, InterruptedException {
-        int code = new ProcessBuilder("kill", "-INT", Long.toString(process.pid()))
+        signal("INT");
+    }
+
+    void signal(String name) throws IOException, InterruptedException {
+        int code = new ProcessBuilder("kill", "-" + name, Long.toString(process.pid()))
                 .inheritIO()
                 .start()
                 .waitFor();
-        assertThat(code).as("kill -INT").isZero();
+        assertThat(code).as("kill -" + name).isZero();
     }
 
     Ended await(Duration limit) throws IOException, InterruptedException {
@@ -101,7 +105,12 @@ final class Program {
         }
     }
 
-    private static Path launcher() throws IOException {
+    /** Returns the launcher of the copy that {@link QuickStart} has prepared, or else that of the build. */
+    static Path launcher() throws IOException {
+        String home = System.getProperty(QuickStart.HOME);
+        if (home != null) {
+            return Path.of(home, "bin", "walnut");
+        }
         for (Path at = Path.of("").toAbsolutePath(); at != null; at = at.getParent()) {
             Path target = at.resolve("deploy/target");
             if (Files.isDirectory(target)) {

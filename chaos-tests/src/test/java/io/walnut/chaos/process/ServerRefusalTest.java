@@ -20,6 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * place that cannot be used, one message that says what to do, and the node that runs is not disturbed.
  */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class ServerRefusalTest {
     private static final String LOG = "kept";
     private static final List<String> RECORDS = List.of("one", "two");

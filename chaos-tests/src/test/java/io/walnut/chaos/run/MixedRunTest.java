@@ -12,6 +12,7 @@ import io.walnut.chaos.history.Operation.Mode;
 import io.walnut.chaos.history.Operation.Read;
 import io.walnut.chaos.history.Operation.Status;
 import io.walnut.chaos.history.Operation.Trim;
+import io.walnut.chaos.process.QuickStart;
 import io.walnut.chaos.workload.Pace;
 import io.walnut.chaos.workload.Workloads;
 import java.nio.file.Path;
@@ -21,10 +22,12 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** All workloads at once, while leaders are killed: each does what it is for, and all of it is judged. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class MixedRunTest {
     private static final int PROCESSES = 8;
 

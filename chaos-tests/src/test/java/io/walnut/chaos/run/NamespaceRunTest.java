@@ -8,16 +8,19 @@ import io.walnut.chaos.cluster.NamespacesNeeded;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.fault.Nemesis;
+import io.walnut.chaos.process.QuickStart;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code -Dwalnut.seed=N}, {@code -Dwalnut.seconds=N}. */
 @Tag("namespace")
+@ExtendWith(QuickStart.class)
 class NamespaceRunTest {
     private static final long SEED = Long.getLong("walnut.seed", 1);
     private static final Duration PERIOD = Duration.ofSeconds(6);

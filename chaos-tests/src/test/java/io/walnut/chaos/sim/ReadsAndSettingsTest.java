@@ -39,7 +39,9 @@ class ReadsAndSettingsTest {
 
     @BeforeAll
     static void start() {
-        cluster = SimCluster.start(3, 1, Map.of("quota.client-bytes", "256KiB", "snapshot.every", "2s"));
+        // A new leader would forget what the quotas have counted.
+        cluster = SimCluster.start(
+                3, 1, Map.of("quota.client-bytes", "256KiB", "snapshot.every", "2s", "raft.election-timeout", "2s"));
         walnut = cluster.client();
     }
 

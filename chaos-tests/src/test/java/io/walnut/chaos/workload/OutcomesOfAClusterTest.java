@@ -2,6 +2,7 @@ package io.walnut.chaos.workload;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.chaos.Await;
 import io.walnut.chaos.check.HistoryJudge;
 import io.walnut.chaos.check.Verdict;
 import io.walnut.chaos.cluster.Cluster;
@@ -12,7 +13,9 @@ import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.history.Call;
 import io.walnut.chaos.history.HistoryWriter;
 import io.walnut.chaos.history.Outcome;
+import io.walnut.chaos.process.QuickStart;
 import io.walnut.client.Walnut;
+import io.walnut.node.local.LocalCluster;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -20,10 +23,12 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What is written down of an append that fails is true of a real cluster: nothing that has failed is there afterwards. */
 @Tag("process")
+@ExtendWith(QuickStart.class)
 class OutcomesOfAClusterTest {
     private static final String LOG = "outcomes";
     private static final Duration READY = Duration.ofMinutes(3);
@@ -38,7 +43,11 @@ class OutcomesOfAClusterTest {
     @Test
     void whatIsWrittenDownIsTrue() throws Exception {
         Path file = directory.resolve("history.jsonl");
-        try (Cluster cluster = new ProcessCluster(directory.resolve("cluster"), 3);
+        // No leader may be replaced or step down within the deadline of an append.
+        LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
+                .with("wal.segment-size", "16MiB")
+                .with("raft.election-timeout", "3s");
+        try (Cluster cluster = new ProcessCluster(LocalCluster.create(directory.resolve("cluster"), settings));
                 HistoryWriter history = new HistoryWriter(file)) {
             Recorder recorder = new Recorder(history);
             Processes processes = cluster.ability(Processes.class).orElseThrow();
@@ -61,7 +70,7 @@ class OutcomesOfAClusterTest {
     private void noMajorityTakesIt(Cluster cluster, Processes processes, Recorder recorder) throws Exception {
         try (Walnut walnut = impatient(cluster)) {
             assertThat(acknowledged(cluster, recorder, walnut)).isTrue(); // it has a stream to the leader
-            Node leader = Leader.of(cluster).orElseThrow();
+            Node leader = Await.present("a leader", READY, () -> Leader.of(cluster));
             for (Node node : cluster.nodes()) {
                 if (!node.equals(leader)) {
                     processes.pause(node);
@@ -78,7 +87,7 @@ class OutcomesOfAClusterTest {
     private void theLeaderStandsStill(Cluster cluster, Processes processes, Recorder recorder) throws Exception {
         try (Walnut walnut = impatient(cluster)) {
             assertThat(acknowledged(cluster, recorder, walnut)).isTrue();
-            Node leader = Leader.of(cluster).orElseThrow();
+            Node leader = Await.present("a leader", READY, () -> Leader.of(cluster));
             processes.pause(leader);
             assertThat(append(cluster, recorder, walnut))
                     .satisfies(
@@ -89,7 +98,7 @@ class OutcomesOfAClusterTest {
     }
 
     private void nobodyLeads(Cluster cluster, Processes processes, Recorder recorder) throws Exception {
-        Node leader = Leader.of(cluster).orElseThrow();
+        Node leader = Await.present("a leader", READY, () -> Leader.of(cluster));
         Node other = cluster.nodes().stream()
                 .filter(node -> !node.equals(leader))
                 .findFirst()
