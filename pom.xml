@@ -79,6 +79,8 @@
     <includedTestTags>any() | none()</includedTestTags>
     <!-- No test waits for ever: a hanging one fails with the stacks of all threads. -->
     <testTimeout>5 m</testTimeout>
+    <!-- For test JVMs that run much code briefly: the optimising compiler would cost them more time than it saves. -->
+    <surefire.brief.args>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</surefire.brief.args>
     <testRunTimeoutSeconds>2400</testRunTimeoutSeconds>
   </properties>
 
@@ -613,6 +615,7 @@
         <includedTestTags>slow</includedTestTags>
         <excludedTestTags>none</excludedTestTags>
         <testTimeout>2 h</testTimeout>
+        <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
     </profile>
@@ -630,6 +633,7 @@
       <properties>
         <includedTestTags>ratis</includedTestTags>
         <testTimeout>2 h</testTimeout>
+        <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
     </profile>

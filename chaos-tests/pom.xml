@@ -129,6 +129,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
+          <argLine>${surefire.jvm.args} ${surefire.brief.args}</argLine>
           <!-- No image can be pulled everywhere: neither the one that reaps containers, nor the one that checks the engine
                and finds the address of its host. -->
           <environmentVariables>
