@@ -71,6 +71,10 @@ final class ClusterCommand implements Runnable {
             try (Walnut asking = client.connectForSurvey(terminal)) {
                 MemberSurvey survey = MemberSurvey.of(asking, client.endpoints);
                 seen = survey.anyAnswer().orElseGet(() -> client.awaitStatus(terminal));
+                if (survey.anyAnswer().isEmpty()) {
+                    // The first attempt may have spent its time on loading TLS, or the nodes have started since.
+                    survey = MemberSurvey.of(asking, client.endpoints);
+                }
                 survey.askMembersOf(seen);
                 for (ClusterStatus.Member member : seen.members()) {
                     rows.add(row(survey, seen.clusterId(), member));
