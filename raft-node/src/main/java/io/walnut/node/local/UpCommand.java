@@ -106,7 +106,7 @@ public final class UpCommand implements Callable<Integer> {
             settings = settings.tls(directory);
         }
         if (accessFile != null) {
-            String unused = Pem.text(accessFile);
+            String _ = Pem.text(accessFile);
             settings = settings.with(
                     "access.file", accessFile.toAbsolutePath().normalize().toString());
         }
