@@ -14,6 +14,7 @@ import io.walnut.chaos.history.Operation.Status;
 import io.walnut.chaos.history.Operation.Trim;
 import io.walnut.chaos.process.QuickStart;
 import io.walnut.chaos.workload.Pace;
+import io.walnut.chaos.workload.Workload;
 import io.walnut.chaos.workload.Workloads;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -42,7 +43,7 @@ class MixedRunTest {
                             new ChaosRun.Settings(
                                     7,
                                     Duration.ofSeconds(30),
-                                    Workloads.named("mixed"),
+                                    new EnoughTrims(Workloads.named("mixed")),
                                     Faults.named(List.of("kill-leader")),
                                     Duration.ofSeconds(12),
                                     PROCESSES,
@@ -78,5 +79,52 @@ class MixedRunTest {
             case Status status when status.call().ok() && status.leads() -> "status";
             default -> "other";
         };
+    }
+
+    /**
+     * Lets the client that trims finish a number of steps. A read at a killed node takes a whole deadline, so on a slow machine the
+     * time of the run allows only a few.
+     */
+    private record EnoughTrims(Workload mixed) implements Workload {
+        private static final int TRIMMING_CLIENT = 3;
+        private static final int STEPS = 200;
+
+        @Override
+        public String name() {
+            return mixed.name();
+        }
+
+        @Override
+        public String text() {
+            return mixed.text();
+        }
+
+        @Override
+        public Client client(Context context) {
+            Client client = mixed.client(context);
+            if (context.number() != TRIMMING_CLIENT) {
+                return client;
+            }
+            return new Client() {
+                private int steps;
+
+                @Override
+                public void step() throws InterruptedException {
+                    client.step();
+                    steps++;
+                }
+
+                @Override
+                public void close() {
+                    try (client) {
+                        while (steps < STEPS && !Thread.currentThread().isInterrupted()) {
+                            step();
+                        }
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                    }
+                }
+            };
+        }
     }
 }
