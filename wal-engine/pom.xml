@@ -110,7 +110,6 @@
             <configuration>
               <!-- One thread runs at a time in each. -->
               <forkCount>2</forkCount>
-              <argLine>${surefire.jvm.args} ${surefire.brief.args} -XX:+UseSerialGC</argLine>
               <groups>(${includedTestTags}) &amp; lincheck</groups>
             </configuration>
           </execution>
