@@ -55,7 +55,7 @@ import org.junit.jupiter.api.Test;
 
 class RpcServerTest {
     private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000));
-    private final NodeMetrics metrics = new NodeMetrics();
+    private NodeMetrics metrics;
     private RpcServer server;
     private ManagedChannel channel;
     private LogServiceGrpc.LogServiceBlockingStub stub;
@@ -79,6 +79,7 @@ class RpcServerTest {
                         "append.timeout", appendTimeout,
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
+        metrics = new NodeMetrics();
         server = RpcServer.start(config, logs, metrics, Guard.plaintext("n1"));
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
