@@ -4,12 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
-import io.walnut.chaos.sim.SimCluster;
-import io.walnut.node.Main;
+import io.walnut.chaos.sim.Training;
+import io.walnut.node.local.LocalCluster;
 import java.io.File;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
-import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -43,7 +42,7 @@ public final class QuickStart implements BeforeAllCallback, AfterAllCallback {
     public void beforeAll(ExtensionContext context) throws Exception {
         // Before the phase "package" the distribution may be out of date. An agent that plants bugs must see classes
         // load.
-        if (!Main.class
+        if (!LocalCluster.class
                         .getProtectionDomain()
                         .getCodeSource()
                         .getLocation()
@@ -108,24 +107,6 @@ public final class QuickStart implements BeforeAllCallback, AfterAllCallback {
                     .isTrue();
         } finally {
             process.destroyForcibly();
-        }
-    }
-
-    /** Loads the classes that nodes and commands need. */
-    static final class Training {
-        private Training() {}
-
-        public static void main(String[] args) throws IOException {
-            Files.writeString(Path.of("lines"), "a: b\n");
-            try (SimCluster cluster = SimCluster.start(2, 1);
-                    HttpClient _ = HttpClient.newHttpClient()) {
-                for (String command : new String[] {
-                    "append --create log lines", "read log --output json", "log describe none", "server --config lines"
-                }) {
-                    Main.commandLine().execute(("--endpoints " + cluster.endpoints() + " " + command).split(" ", -1));
-                }
-            }
-            System.exit(0);
         }
     }
 }
