@@ -1,18 +1,17 @@
 package io.walnut.chaos.process;
 
-import java.util.concurrent.ThreadLocalRandom;
-import java.net.InetAddress;
-import io.walnut.client.HostPort;
-import java.net.Socket;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.cli.bench.EndToEnd;
+import io.walnut.client.HostPort;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -21,6 +20,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
@@ -73,7 +73,8 @@ class IsolationBench {
                 new Row("slow readers", 3, reader(Duration.ofMillis(20))),
                 new Row("stopped readers", 3, reader(Duration.ofHours(1))),
                 new Row("flood of bytes", 4, flood(64 << 10)),
-                new Row("flood of requests", 32, flood(10)), new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)));
+                new Row("flood of requests", 32, flood(10)),
+                new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)));
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .with("quota.client-bytes", QUOTA_BYTES)
                 .with("quota.client-requests", QUOTA_REQUESTS);
@@ -178,23 +179,26 @@ class IsolationBench {
     }
 
     /** Opens a connection every 5 ms. Half of them send random bytes, and the others stay silent. */
- private static void garbage(String node, LongAdder connections) throws InterruptedException, IOException {
-   byte[] bytes = new byte[4096];
-   List<Socket> open = new ArrayList<>();
-   try {
-     while (true) {
-       open.add(new Socket(InetAddress.getLoopbackAddress(), HostPort.parse(node).port()));
-       ThreadLocalRandom.current().nextBytes(bytes);
-       open.getLast().getOutputStream().write(bytes, 0, open.size() % 2 * bytes.length);
-       connections.increment();
-       Thread.sleep(5);
-     }
-   } finally {
-     for (Socket socket : open) { socket.close(); }
-   }
- }
+    private static void garbage(String node, LongAdder connections) throws InterruptedException, IOException {
+        byte[] bytes = new byte[4096];
+        List<Socket> open = new ArrayList<>();
+        try {
+            while (true) {
+                open.add(new Socket(
+                        InetAddress.getLoopbackAddress(), HostPort.parse(node).port()));
+                ThreadLocalRandom.current().nextBytes(bytes);
+                open.getLast().getOutputStream().write(bytes, 0, open.size() % 2 * bytes.length);
+                connections.increment();
+                Thread.sleep(5);
+            }
+        } finally {
+            for (Socket socket : open) {
+                socket.close();
+            }
+        }
+    }
 
- private static double p99(Histogram latencies) {
+    private static double p99(Histogram latencies) {
         return latencies.getValueAtPercentile(99) / 1e6;
     }
 

@@ -167,7 +167,6 @@ final class Settings {
             "WALNUT_CLIENT_JAVA_OPTS",
             "WALNUT_NODE_JAVA_OPTS",
             "WALNUT_ENDPOINTS",
-            
             "WALNUT_CLIENT_TLS_DIR",
             "WALNUT_CLIENT_TLS_CA",
             "WALNUT_CLIENT_TLS_CERT",

@@ -42,7 +42,6 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
     private final AtomicLong unweighed = new AtomicLong();
     private final AtomicBoolean weighing = new AtomicBoolean();
-    
 
     ClientConnection(Visitor visitor, Channel channel, ClientPort port) {
         this.visitor = visitor;
@@ -81,8 +80,6 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    
-
     void weighSoon() {
         if (weighing.compareAndSet(false, true)) {
             try {
@@ -96,8 +93,12 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private void weigh() {
         weighing.set(false);
         unweighed.set(0);
-        port.weighed(this, channel.isOpen() ? unread() + calls.stream().mapToLong(Call::weight).sum() : 0);
-}
+        port.weighed(
+                this,
+                channel.isOpen()
+                        ? unread() + calls.stream().mapToLong(Call::weight).sum()
+                        : 0);
+    }
 
     /** Returns the bytes that have arrived and that no call has asked for. */
     private long unread() {

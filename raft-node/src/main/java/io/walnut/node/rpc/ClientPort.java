@@ -1,7 +1,5 @@
 package io.walnut.node.rpc;
 
-import java.util.HashMap;
-import java.util.Collections;
 import io.grpc.Attributes;
 import io.grpc.Grpc;
 import io.grpc.Metadata;
@@ -24,6 +22,8 @@ import io.walnut.node.security.Right;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -53,8 +53,8 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
 
     // Guarded by this.
- private final Map<ClientConnection, Long> weights = new HashMap<>();
- private long total;
+    private final Map<ClientConnection, Long> weights = new HashMap<>();
+    private long total;
 
     /** @param mostBytes the memory that the calls of all connections may hold */
     ClientPort(SecurityConfig limits, long mostBytes, Guard guard, NodeMetrics metrics) {
@@ -137,21 +137,26 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
 
     /** When the connections hold too much, closes the heaviest, but only right after it was weighed. */
     void weighed(ClientConnection connection, long weight) {
-  ClientConnection heaviest;
-  synchronized (this) {
-    Long before = weight == 0 ? weights.remove(connection) : weights.put(connection, weight);
-    total += weight - (before == null ? 0 : before);
-    if (total <= mostBytes) { return; }
-    heaviest = Collections.max(weights.entrySet(), Map.Entry.comparingByValue()).getKey();
-  }
-  if (heaviest.equals(connection)) {
-     connection.visitor.expel("waiting requests and unread answers take more than " + (mostBytes >> 20) + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
-  } else {
-     heaviest.weighSoon();
-  }
- }
+        ClientConnection heaviest;
+        synchronized (this) {
+            Long before = weight == 0 ? weights.remove(connection) : weights.put(connection, weight);
+            total += weight - (before == null ? 0 : before);
+            if (total <= mostBytes) {
+                return;
+            }
+            heaviest = Collections.max(weights.entrySet(), Map.Entry.comparingByValue())
+                    .getKey();
+        }
+        if (heaviest.equals(connection)) {
+            connection.visitor.expel(
+                    "waiting requests and unread answers take more than " + (mostBytes >> 20)
+                            + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
+        } else {
+            heaviest.weighSoon();
+        }
+    }
 
- @Override
+    @Override
     public void close() {
         door.close();
         threads.close();

@@ -29,7 +29,7 @@ public final class Caller {
 
     /** Whether the call's token has expired or was withdrawn since it began. With certificates, the connection is closed instead. */
     @SuppressWarnings("ReferenceEquality") // each reload makes a new object
-public boolean hasLapsed() {
+    public boolean hasLapsed() {
         AccessRules rules = guard.rules();
         if (token == null || (rules == checkedWith && guard.clock.millis() <= untilMs)) {
             return false;
