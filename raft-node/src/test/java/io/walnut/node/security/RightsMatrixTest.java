@@ -13,6 +13,7 @@ import io.grpc.Status;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
 import io.walnut.client.LogInfo;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.raft.LoopbackCluster;
@@ -100,6 +101,8 @@ class RightsMatrixTest {
         cluster.start(1, Map.of());
         admin = cluster.client(cluster.issue("admin:root")).build();
         admin.createLog("theirs/oldest");
+        // The client retries this until the new node has switched to the state version that has settings.
+        admin.alter("theirs/oldest", LogSettings.KEEP_ALL.withMaxBytes(1L << 30));
         admin.append("theirs/oldest", Record.of(new byte[1]));
     }
 
