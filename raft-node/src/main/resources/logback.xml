@@ -15,6 +15,8 @@
   <logger name="org.apache.ratis.util.LifeCycle" level="${WALNUT_RAFT_LOG_LEVEL:-OFF}"/>
   <!-- It reports clients that hang up, with a stack trace for each. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>
+  <!-- And this one each malformed message, which any stranger can send. -->
+  <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerStream" level="ERROR"/>
   <root level="WARN">
     <appender-ref ref="stderr"/>
   </root>

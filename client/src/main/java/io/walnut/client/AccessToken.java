@@ -10,6 +10,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import io.walnut.pem.Pem;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -45,6 +46,9 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
     }
 
     static String read(Path file) throws IOException {
+        if (file.toString().matches("(.*/)?(walnut_|eyJ)[^/]{32,}") && !Files.exists(file)) {
+            throw new IOException("found an access token, expected the path of a file that contains one");
+        }
         String token = Pem.text(file).strip();
         if (!FORM.matcher(token).matches()) {
             throw new IOException(

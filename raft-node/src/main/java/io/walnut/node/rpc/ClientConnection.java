@@ -18,6 +18,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +43,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
     private final AtomicLong unweighed = new AtomicLong();
     private final AtomicBoolean weighing = new AtomicBoolean();
+    /** Owned by the channel's thread. */
+    private boolean weighsLater;
 
     ClientConnection(Visitor visitor, Channel channel, ClientPort port) {
         this.visitor = visitor;
@@ -93,11 +96,21 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private void weigh() {
         weighing.set(false);
         unweighed.set(0);
-        port.weighed(
-                this,
-                channel.isOpen()
-                        ? unread() + calls.stream().mapToLong(Call::weight).sum()
-                        : 0);
+        long weight = channel.isOpen()
+                ? unread() + calls.stream().mapToLong(Call::weight).sum()
+                : 0;
+        if (weight > WEIGH_EVERY_BYTES && !weighsLater) { // nothing tells when a connection has drained
+            weighsLater = true;
+            var _ = channel.eventLoop()
+                    .schedule(
+                            () -> {
+                                weighsLater = false;
+                                weighSoon();
+                            },
+                            1,
+                            TimeUnit.SECONDS);
+        }
+        port.weighed(this, weight);
     }
 
     /** Returns the bytes that have arrived and that no call has asked for. */

@@ -40,7 +40,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
      * refused with an error that names the limit. The transport would end the whole stream, and leave the outcome of everything
      * in flight unknown.
      */
-    private static final int MAX_MESSAGE_BYTES = 17 << 20;
+    static final int MAX_MESSAGE_BYTES = 17 << 20;
 
     private static final int MAX_HEADER_BYTES = 16 << 10;
     private static final int FLOW_WINDOW_BYTES = 4 << 20;

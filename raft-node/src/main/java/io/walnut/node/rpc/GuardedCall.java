@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +38,9 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
             Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
     private static final int MOST_AUDITED_BYTES = 4096;
+    /** Not audited: they change nothing, and a flood of them would push real changes out of the files. */
+    private static final Set<ErrorCode> NOT_TRIED = Set.of(
+            ErrorCode.ERROR_CODE_NOT_LEADER, ErrorCode.ERROR_CODE_INVALID_ARGUMENT, ErrorCode.ERROR_CODE_OVERLOADED);
 
     private final CallRule<Q> rule;
     private final Visitor visitor;
@@ -88,7 +92,7 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
                     ClientConnection connection = ClientConnection.of(call);
                     try {
                         Caller caller = connection.visitor.identify(headers.get(AUTHORIZATION));
-                        if (!rule.open()) {
+                        if (!rule.open() || caller.may(Right.STATUS, "")) {
                             caller.require(Right.STATUS, "");
                             connection.visitor.admit(caller.who());
                         }
@@ -156,7 +160,7 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
         Message request = audited;
         if (request != null) {
             ErrorDetail error = trailers.get(Errors.TRAILER);
-            if (error == null || error.getCode() != ErrorCode.ERROR_CODE_NOT_LEADER) {
+            if (error == null || !NOT_TRIED.contains(error.getCode())) {
                 String outcome = error == null
                         ? status.getCode().name()
                         : error.getCode().name().replace("ERROR_CODE_", "");

@@ -8,6 +8,7 @@ import com.google.protobuf.WireFormat;
 import io.grpc.KnownLength;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
+import io.walnut.protocol.v1.AppendRequest;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -22,15 +23,24 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<Q> {
     /** Enough for the largest AppendAll. */
     static final int MOST_FIELDS = 65_536;
 
+    /** For health checks and reflection. Strangers may call the former, and gzip makes a large request cheap for them. */
+    private static final int SMALL_BYTES = 2 << 10;
+    /** What an append may have besides its records. It stays in memory with them, but no budget counts it. */
+    private static final int ENVELOPE_BYTES = 16 << 10;
+
     static final String EXPECTED = "the request is malformed; expected the Protobuf message of this call, with at most "
-            + MOST_FIELDS + " fields in all";
+            + MOST_FIELDS + " fields in all and no padding";
 
     private final MethodDescriptor.PrototypeMarshaller<Q> generated;
     private final Message prototype;
+    private final int mostBytes;
 
     RequestParser(MethodDescriptor.Marshaller<Q> generated) {
         this.generated = (MethodDescriptor.PrototypeMarshaller<Q>) generated;
         this.prototype = (Message) Objects.requireNonNull(this.generated.getMessagePrototype());
+        this.mostBytes = prototype.getDescriptorForType().getFullName().startsWith("grpc.")
+                ? SMALL_BYTES
+                : ClientPort.MAX_MESSAGE_BYTES;
     }
 
     @Override
@@ -42,20 +52,26 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<Q> {
     public @Nullable Q parse(InputStream stream) {
         try {
             byte[] bytes = read(stream);
+            if (bytes.length > mostBytes) {
+                return null;
+            }
             int _ = count(CodedInputStream.newInstance(bytes), prototype.getDescriptorForType(), 0);
             CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
             in.enableAliasing(true);
-            return generated.getMessageClass().cast(prototype.getParserForType().parseFrom(in));
+            Message request = prototype.getParserForType().parseFrom(in);
+            boolean padded = request instanceof AppendRequest append
+                    && bytes.length - append.getBatch().getRecords().size() > ENVELOPE_BYTES;
+            return padded ? null : generated.getMessageClass().cast(request);
         } catch (IOException | StatusRuntimeException e) { // the latter if it is too large once decompressed
             return null;
         }
     }
 
-    private static byte[] read(InputStream stream) throws IOException {
+    private byte[] read(InputStream stream) throws IOException {
         if (!(stream instanceof KnownLength)) {
-            return stream.readAllBytes();
+            return stream.readNBytes(mostBytes + 1);
         }
-        byte[] bytes = new byte[stream.available()];
+        byte[] bytes = new byte[Math.min(stream.available(), mostBytes + 1)];
         new DataInputStream(stream).readFully(bytes);
         return bytes;
     }

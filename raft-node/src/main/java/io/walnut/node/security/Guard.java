@@ -97,6 +97,9 @@ public final class Guard implements AutoCloseable {
         if (certificates != null) {
             var _ = guard.timer.scheduleWithFixedDelay(guard::look, 0, LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS);
         }
+        if (certificates != null && rules == null) {
+            LOG.info("node={}: access.file is not set, so every client of the CA may do everything here", id);
+        }
         if (security.exposed()) {
             LOG.warn(
                     "node={}: listens on {} without TLS, so anyone who reaches a port can read, change or delete any log; see SECURITY.md",
@@ -173,6 +176,11 @@ public final class Guard implements AutoCloseable {
             if (!current.equals(checkedWith) || clock.instant().isAfter(expiry)) {
                 var _ = current.verify(chain, clock.instant());
                 checkedWith = current;
+            }
+            Instant ownExpiry = Certificates.expiry(current.chain());
+            if (clock.instant()
+                    .isAfter(ownExpiry)) { // or it would go on leading over connections made with an earlier one
+                throw new RefusedException("this node's own certificate expired at " + ownExpiry + "; renew it");
             }
             rules().requireNotRevoked(who);
             for (X509Certificate each : chain) {

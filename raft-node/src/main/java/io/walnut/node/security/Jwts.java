@@ -46,18 +46,22 @@ final class Jwts {
         this.audience = audience;
         JWKSet keys;
         try {
-            keys = JWKSet.parse(Pem.text(keyFile)).toPublicJWKSet();
+            keys = JWKSet.parse(Pem.text(keyFile));
         } catch (ParseException e) {
             throw new IOException(
                     keyFile + " is not a JSON Web Key Set; expected {\"keys\": [...]}, as the issuer publishes it", e);
         }
-        if (keys.getKeys().stream()
-                .noneMatch(key -> List.of("RSA", "EC").contains(key.getKeyType().getValue()))) {
+        // An empty set withdraws the last key.
+        if (!keys.isEmpty()
+                && keys.getKeys().stream()
+                        .noneMatch(key ->
+                                List.of("RSA", "EC").contains(key.getKeyType().getValue()))) {
             throw new IOException(keyFile + " has no RSA or EC key; other kinds are not supported");
         }
         Set<JWSAlgorithm> algorithms = new HashSet<>(JWSAlgorithm.Family.RSA);
         algorithms.addAll(JWSAlgorithm.Family.EC);
-        signatures.setJWSKeySelector(new JWSVerificationKeySelector<>(algorithms, new ImmutableJWKSet<>(keys)));
+        signatures.setJWSKeySelector(
+                new JWSVerificationKeySelector<>(algorithms, new ImmutableJWKSet<>(keys.toPublicJWKSet())));
         signatures.setJWSTypeVerifier(
                 new DefaultJOSEObjectTypeVerifier<>(JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
         signatures.setJWTClaimsSetVerifier(null); // done below, for each call

@@ -12,6 +12,8 @@ import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthGrpc;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
@@ -280,5 +282,19 @@ class ClientPortTest {
         assertThatThrownBy(() ->
                         GuardedCall.guard(service, Guard.plaintext("n1").audit(), new Errors(_ -> Optional.empty())))
                 .hasMessageContaining("New/Call has no rule");
+    }
+
+    @Test
+    void aLargeHealthCheckAndAPaddedAppendAreRefused() {
+        String padding = "x".repeat(100_000);
+        assertThatThrownBy(() -> HealthGrpc.newBlockingStub(greedy)
+                        .withCompression("gzip")
+                        .check(HealthCheckRequest.newBuilder()
+                                .setService(padding)
+                                .build()))
+                .hasMessageContaining("no padding");
+        assertThatThrownBy(() -> LogServiceGrpc.newBlockingStub(greedy)
+                        .append(BATCH.toBuilder().setGuardedLog(padding).build()))
+                .hasMessageContaining("no padding");
     }
 }

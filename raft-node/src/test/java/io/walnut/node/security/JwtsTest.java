@@ -18,6 +18,8 @@ import com.nimbusds.jose.jwk.gen.RSAKeyGenerator;
 import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.PlainJWT;
 import com.nimbusds.jwt.SignedJWT;
+import io.walnut.client.Tls;
+import io.walnut.client.Walnut;
 import io.walnut.node.metrics.NodeMetrics;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -131,5 +133,26 @@ class JwtsTest {
         assertThat(second.hasLapsed()).isFalse();
         now = now.plusSeconds(700);
         assertThat(second.hasLapsed()).isTrue();
+    }
+
+    @Test
+    void anEmptyKeySetWithdrawsTheLastKey() throws Exception {
+        Caller caller = caller(claims());
+        Files.writeString(keys, new JWKSet().toString());
+        guard.look();
+        guard.look();
+        assertThat(caller.hasLapsed()).isTrue();
+    }
+
+    @Test
+    void aTokenGivenAsAPathIsNotQuoted() throws Exception {
+        String token = sign(claims(), JWSAlgorithm.ES256, new ECDSASigner(key));
+        assertThatThrownBy(() -> Walnut.builder()
+                        .tls(Tls.trustingSystem())
+                        .endpoints("127.0.0.1:1")
+                        .accessTokenFile(Path.of(token))
+                        .build())
+                .hasMessageContaining("expected the path")
+                .hasMessageNotContaining(token);
     }
 }

@@ -11,6 +11,7 @@ import io.walnut.node.certs.DevAuthority;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.pem.Pem;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -198,6 +199,20 @@ class ReloadTest {
                     .isFalse();
             assertThatThrownBy(() -> guard.identify(Principal.ANYONE, "Bearer x"))
                     .isInstanceOf(RefusedException.class);
+        }
+    }
+
+    @Test
+    void aNodeWhoseOwnCertificateExpiresGivesUpItsConnections() throws Exception {
+        SecureCluster files = new SecureCluster(directory, 2, "");
+        Instant start = Instant.now();
+        files.authority.issue(
+                files.tls(1), "peer:n1", SecureCluster.HOSTS, start.minusSeconds(60), start.plusSeconds(60));
+        AtomicReference<Instant> now = new AtomicReference<>(start);
+        try (Guard guard = Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), now::get)) {
+            Guard.Proof member = guard.verify(Pem.certificates(files.tls(2).resolve("tls.crt")));
+            now.set(start.plusSeconds(61));
+            assertThatThrownBy(member::check).hasMessageContaining("own certificate expired");
         }
     }
 }
