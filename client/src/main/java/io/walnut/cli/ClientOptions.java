@@ -16,7 +16,7 @@ import picocli.CommandLine.Spec.Target;
 import picocli.CommandLine.TypeConversionException;
 
 /** The options of every command that connects to a cluster. */
-final class ClientOptions extends OutputOption {
+public final class ClientOptions extends OutputOption {
     static final String DEFAULT_ENDPOINTS = "127.0.0.1:7420";
 
     private static final Duration LONGEST_ASK = Duration.ofSeconds(3);
@@ -31,7 +31,7 @@ final class ClientOptions extends OutputOption {
             description =
                     "One or more nodes of the cluster; the others are discovered from them (default: WALNUT_ENDPOINTS, the current context, or "
                             + DEFAULT_ENDPOINTS + ").")
-    String endpoints;
+    public String endpoints;
 
     @Option(names = "--context", paramLabel = "NAME", description = "Cluster to connect to; see 'walnut context'.")
     @Nullable
@@ -43,7 +43,7 @@ final class ClientOptions extends OutputOption {
             defaultValue = "30s",
             converter = TimeConverter.class,
             description = "Total time for a call, retries included: 500ms, 30s, 2m (default: ${DEFAULT-VALUE}).")
-    Duration deadline;
+    public Duration deadline;
 
     @Option(
             names = {"-v", "--debug"},
@@ -62,18 +62,18 @@ final class ClientOptions extends OutputOption {
     }
 
     /** Connects with a short deadline, so that a member that hangs does not hold up the answers of the others. */
-    Walnut connectForSurvey(Terminal terminal) {
+    public Walnut connectForSurvey(Terminal terminal) {
         return connect(terminal, deadline.compareTo(LONGEST_ASK) < 0 ? deadline : LONGEST_ASK);
     }
 
     /** Asks until the deadline, and fails with the reasons. */
-    ClusterStatus awaitStatus(Terminal terminal) {
+    public ClusterStatus awaitStatus(Terminal terminal) {
         try (Walnut walnut = connect(terminal)) {
             return walnut.status();
         }
     }
 
-    Walnut connect(Terminal terminal) {
+    public Walnut connect(Terminal terminal) {
         return connect(terminal, deadline);
     }
 
@@ -87,7 +87,7 @@ final class ClientOptions extends OutputOption {
     }
 
     /** Parses {@code 500ms}, {@code 30s}, {@code 2m}, {@code 12h}, {@code 7d}. */
-    static final class TimeConverter implements ITypeConverter<Duration> {
+    public static final class TimeConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
             java.util.regex.Matcher matcher =

@@ -25,7 +25,7 @@ public enum Output {
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
     /** Prints one object: a line for each field, or a JSON object. */
-    void print(Terminal terminal, Map<String, @Nullable Object> fields) throws IOException {
+    public void print(Terminal terminal, Map<String, @Nullable Object> fields) throws IOException {
         if (this == TABLE) {
             int width = fields.keySet().stream().mapToInt(String::length).max().orElse(0);
             for (Map.Entry<String, @Nullable Object> field : fields.entrySet()) {
@@ -39,7 +39,8 @@ public enum Output {
     }
 
     /** Prints a list of objects. */
-    void print(Terminal terminal, List<String> columns, List<Map<String, @Nullable Object>> rows) throws IOException {
+    public void print(Terminal terminal, List<String> columns, List<Map<String, @Nullable Object>> rows)
+            throws IOException {
         switch (this) {
             case TABLE -> terminal.write((table(columns, rows) + "\n").getBytes(StandardCharsets.UTF_8));
             case JSON -> terminal.print(json(rows));

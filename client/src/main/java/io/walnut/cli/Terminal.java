@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param contexts the file with the names of clusters; null for none
  * @param screen {@code out} is a terminal, so control characters must be escaped
  */
-record Terminal(
+public record Terminal(
         @Nullable InputStream in,
         OutputStream out,
         PrintStream err,
@@ -53,7 +53,7 @@ record Terminal(
         this(in, out, err, interactive, connect, null, interactive);
     }
 
-    static Terminal system() {
+    public static Terminal system() {
         return new Terminal(
                 "closed".equals(System.getProperty(STDIN)) ? null : System.in,
                 new BufferedOutputStream(new FileOutputStream(FileDescriptor.out), BUFFER_BYTES),
@@ -95,7 +95,7 @@ record Terminal(
         return screen ? Printable.of(line) : line;
     }
 
-    void print(String line) throws IOException {
+    public void print(String line) throws IOException {
         write((shown(line) + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
@@ -107,7 +107,7 @@ record Terminal(
         }
     }
 
-    void flush() throws IOException {
+    public void flush() throws IOException {
         try {
             out.flush();
         } catch (IOException e) {

@@ -13,7 +13,7 @@ import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** Reports a wrong command line in one line, in the terms of the command line and not of the program. */
-final class UsageErrors {
+public final class UsageErrors {
     private static final Pattern SIZE = Pattern.compile("([0-9]{1,18}) ?(?:([kmgtKMGT]?)(?:i?[bB])?)");
 
     private UsageErrors() {}
@@ -31,7 +31,7 @@ final class UsageErrors {
     }
 
     /** The error of a command that was called without one of its subcommands. */
-    static ParameterException verbMissing(CommandSpec spec) {
+    public static ParameterException verbMissing(CommandSpec spec) {
         String commands = spec.subcommands().values().stream()
                 .distinct()
                 .filter(verb -> !verb.getCommandSpec().usageMessage().hidden())
@@ -41,7 +41,7 @@ final class UsageErrors {
     }
 
     /** Throws if the number given for an option or parameter is too small. */
-    static void require(CommandSpec spec, String name, long value, long min) {
+    public static void require(CommandSpec spec, String name, long value, long min) {
         if (value < min) {
             throw new ParameterException(spec.commandLine(), name + " is " + value + "; expected " + min + " or more");
         }

@@ -29,6 +29,9 @@ public final class WalnutCli {
     /** Marks a command of another module that belongs below {@code walnut bench}. */
     public interface BenchVerb {}
 
+    /** Marks a command of another module that belongs below {@code walnut cluster}. */
+    public interface ClusterVerb {}
+
     /** The client's commands alone, without those of the node. */
     public static void main(String[] args) {
         System.exit(commandLine().execute(args));
@@ -47,6 +50,8 @@ public final class WalnutCli {
     static CommandLine commandLine(Terminal terminal, Object... verbs) {
         CommandLine walnut = new CommandLine(new Top());
         CommandLine bench = new CommandLine(new BenchCommand());
+        CommandLine cluster = new CommandLine(new ClusterCommand());
+        cluster.addSubcommand(new ClusterCommand.Status(terminal));
         walnut.addSubcommand(new CommandLine(new LogCommand())
                         .addSubcommand(new LogCommand.Create(terminal))
                         .addSubcommand(new LogCommand.Ls(terminal))
@@ -65,7 +70,7 @@ public final class WalnutCli {
                         .addSubcommand(new CursorCommand.Ls(terminal))
                         .addSubcommand(new CursorCommand.Set(terminal))
                         .addSubcommand(new CursorCommand.Rm(terminal)))
-                .addSubcommand(new CommandLine(new ClusterCommand()).addSubcommand(new ClusterCommand.Status(terminal)))
+                .addSubcommand(cluster)
                 .addSubcommand(ExplainCommand.withVerbs(terminal))
                 .addSubcommand(ContextCommand.withVerbs(terminal))
                 .addSubcommand(bench.addSubcommand(new BenchCommand.Append(terminal))
@@ -74,6 +79,8 @@ public final class WalnutCli {
         for (Object verb : verbs) {
             if (verb instanceof BenchVerb) {
                 bench.addSubcommand(verb);
+            } else if (verb instanceof ClusterVerb) {
+                cluster.addSubcommand(verb);
             } else {
                 walnut.addSubcommand(verb);
             }

@@ -148,7 +148,7 @@ final class Caller {
             ErrorDetail detail =
                     e.getTrailers() == null ? null : e.getTrailers().get(Errors.TRAILER);
             Status status = e.getStatus();
-            boolean sent = tracer.sent() && !READ_ONLY.contains(method);
+            boolean sent = tracer.sent() && !READ_ONLY.contains(method) && !method.isSafe();
             if (detail == null && status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
                 Duration within = Duration.ofNanos(timeoutNanos);
                 throw new AttemptException(

@@ -196,6 +196,12 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return new Worker.Builder(this, group, logs);
     }
 
+    /** Returns the calls for operators. */
+    public Admin admin() {
+        cluster.transport().checkOpen();
+        return new Admin(cluster);
+    }
+
     /** Returns the number of nodes that this client knows, given or learnt. */
     int knownNodes() {
         return cluster.router().size();

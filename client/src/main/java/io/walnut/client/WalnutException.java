@@ -81,7 +81,7 @@ public abstract sealed class WalnutException extends RuntimeException {
      * client port of a node.
      */
     public static sealed class InvalidRequest extends WalnutException
-            permits OffsetMismatch, CursorMoved, CursorLeased, Unauthenticated, PermissionDenied {
+            permits OffsetMismatch, CursorMoved, CursorLeased, Unauthenticated, PermissionDenied, Refused {
         private static final long serialVersionUID = 1L;
 
         InvalidRequest(Facts facts) {
@@ -133,6 +133,15 @@ public abstract sealed class WalnutException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
         Unauthenticated(Facts facts) {
+            super(facts);
+        }
+    }
+
+    /** Thrown if an operator's request is unsafe or impossible in the present state of the cluster. */
+    public static final class Refused extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        Refused(Facts facts) {
             super(facts);
         }
     }

@@ -133,7 +133,7 @@ public final class Node implements AutoCloseable {
                     opened,
                     embedded
                             ? RpcServer.startInProcess(config, logs, metrics)
-                            : RpcServer.start(config, logs, metrics, guard));
+                            : RpcServer.start(config, logs, metrics, guard, group));
             Node node = new Node(config, group, logs, rpc, metrics, opened);
             if (embedded) {
                 return node;

@@ -68,6 +68,9 @@ record CallRule<Q>(MethodDescriptor<Q, ?> method, boolean open, Function<Q, List
 
     @SuppressWarnings("unchecked") // the name of a method determines its types
     static <Q> CallRule<Q> of(MethodDescriptor<Q, ?> method) {
+        if (method.getFullMethodName().startsWith("walnut.admin.")) {
+            return onLog(method, Right.ADMIN, _ -> "").auditedIf(_ -> !method.isSafe());
+        }
         CallRule<?> rule = ALL.get(method.getFullMethodName());
         if (rule == null) {
             throw new IllegalStateException(

@@ -17,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Converts every failure of a request into an {@link ErrorDetail}, and into a gRPC status that contains it. */
-final class Errors {
+public final class Errors {
     private static final Logger LOG = LoggerFactory.getLogger(Errors.class);
 
     /** The trailer with the details, for all calls except the append stream, whose responses contain them. */
@@ -82,7 +82,7 @@ final class Errors {
     }
 
     /** Returns the error of a node that is not the leader. It names {@code leader}, if the node knows it. */
-    RequestException notLeader(String nodeId, Optional<String> leader) {
+    public RequestException notLeader(String nodeId, Optional<String> leader) {
         ErrorDetail.Builder detail = ErrorDetail.newBuilder()
                 .setCode(ErrorCode.ERROR_CODE_NOT_LEADER)
                 .setMessage(leader.map(id -> "node " + nodeId + " is not the leader; " + id + " is")
@@ -119,7 +119,7 @@ final class Errors {
     }
 
     /** Returns the gRPC status with which a call fails. */
-    StatusRuntimeException status(Throwable failure) {
+    public StatusRuntimeException status(Throwable failure) {
         ErrorDetail detail = detail(failure);
         Metadata trailers = new Metadata();
         trailers.put(TRAILER, detail);
@@ -149,6 +149,7 @@ final class Errors {
             Map.entry(ErrorCode.ERROR_CODE_CURSOR_MOVED, Status.ABORTED),
             Map.entry(ErrorCode.ERROR_CODE_UNAUTHENTICATED, Status.UNAUTHENTICATED),
             Map.entry(ErrorCode.ERROR_CODE_PERMISSION_DENIED, Status.PERMISSION_DENIED),
+            Map.entry(ErrorCode.ERROR_CODE_REFUSED, Status.FAILED_PRECONDITION),
             Map.entry(ErrorCode.ERROR_CODE_CURSOR_LEASED, Status.FAILED_PRECONDITION));
 
     static Status statusOf(ErrorCode code) {

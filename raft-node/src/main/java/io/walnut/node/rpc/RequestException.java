@@ -23,13 +23,17 @@ public final class RequestException extends Exception {
         return detail;
     }
 
-    static RequestException of(ErrorCode code, String message) {
+    public static RequestException of(ErrorCode code, String message) {
         return new RequestException(
                 ErrorDetail.newBuilder().setCode(code).setMessage(message).build());
     }
 
     public static RequestException invalid(String message) {
         return of(ErrorCode.ERROR_CODE_INVALID_ARGUMENT, message);
+    }
+
+    public static RequestException refused(String message) {
+        return of(ErrorCode.ERROR_CODE_REFUSED, message);
     }
 
     public static RequestException notFound(String log) {

@@ -14,6 +14,8 @@ import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
@@ -39,7 +41,13 @@ public final class RpcServer implements AutoCloseable {
     private final HealthStatusManager health = new HealthStatusManager();
     private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
 
-    private RpcServer(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable ClientPort port) {
+    private RpcServer(
+            NodeConfig config,
+            NodeLogs logs,
+            NodeMetrics metrics,
+            Guard guard,
+            @Nullable ClientPort port,
+            @Nullable RaftGroupNode group) {
         this.port = port;
         Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
         Quotas quotas = new Quotas(config.quota(), metrics);
@@ -56,6 +64,11 @@ public final class RpcServer implements AutoCloseable {
                         ProtoReflectionServiceV1.newInstance().bindService())
                 .forEach(service ->
                         transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
+        if (group != null) {
+            AdminServices.of(group, config, errors)
+                    .forEach(service ->
+                            transport.addService(GuardedCall.guard(service.bindService(), guard.audit(), errors)));
+        }
         this.server = transport
                 .directExecutor()
                 .callExecutor(new CallThreads(hasSockets))
@@ -83,23 +96,27 @@ public final class RpcServer implements AutoCloseable {
     /**
      * Starts a server that listens on the client port.
      *
+     * @param group null to leave out the services for operators
      * @throws IOException if the port cannot be bound; the message names it
      */
-    public static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard)
+    public static RpcServer start(
+            NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable RaftGroupNode group)
             throws IOException {
         // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
-        return start(config, logs, metrics, guard, Runtime.getRuntime().maxMemory() / 2);
+        long callBytes = Runtime.getRuntime().maxMemory() / 2;
+        return started(new RpcServer(
+                config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), group));
     }
 
     static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, long callBytes)
             throws IOException {
         return started(new RpcServer(
-                config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics)));
+                config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), null));
     }
 
     /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
     public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
-        return started(new RpcServer(config, logs, metrics, Guard.plaintext(config.nodeId()), null));
+        return started(new RpcServer(config, logs, metrics, Guard.plaintext(config.nodeId()), null, null));
     }
 
     /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */

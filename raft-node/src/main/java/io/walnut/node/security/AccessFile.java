@@ -9,7 +9,6 @@ import java.math.BigInteger;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -119,11 +118,12 @@ final class AccessFile {
 
     private void grant(Entry entry) throws ConfigException {
         Set<Right> rights = EnumSet.noneOf(Right.class);
+        Set<Right> grantable = EnumSet.complementOf(EnumSet.of(Right.ADMIN));
         for (Found verb : entry.all("verbs")) {
-            rights.add(Arrays.stream(Right.values())
+            rights.add(grantable.stream()
                     .filter(right -> right.name().equalsIgnoreCase(verb.text()))
                     .findFirst()
-                    .orElseThrow(() -> found(verb, "one of " + Arrays.toString(Right.values()))));
+                    .orElseThrow(() -> found(verb, "one of " + grantable)));
         }
         List<AccessRules.Grant> given = new ArrayList<>();
         if (rights.stream().anyMatch(Right::isOnLogs)) {

@@ -47,6 +47,9 @@ public final class Caller {
 
     /** The log is ignored for rights that are not about one. */
     public boolean may(Right right, String log) {
+        if (right == Right.ADMIN) {
+            return guard.allowsEverything(who) && (who.role() == Principal.Role.ADMIN || who.equals(Principal.ANYONE));
+        }
         return guard.allowsEverything(who)
                 || (who.role() == Principal.Role.PEER && right == Right.STATUS)
                 || guard.rules().allows(who, right, log);
@@ -58,6 +61,9 @@ public final class Caller {
         }
         if (who.equals(Principal.ANYONE)) {
             throw new RefusedException("found neither a client certificate nor an access token, expected one of them");
+        }
+        if (right == Right.ADMIN) {
+            throw new RefusedException(who, who + " lacks the role admin; use the certificate or token of an admin");
         }
         if (who.role() == Principal.Role.PEER) {
             throw new RefusedException(who, who + " is a node; use the certificate of a client or an admin");

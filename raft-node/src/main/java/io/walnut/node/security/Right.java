@@ -14,13 +14,15 @@ public enum Right {
     TRIM,
     DELETE,
     METRICS,
+    /** Operate the cluster. Comes with the role admin, and cannot be granted. */
+    ADMIN,
     /** See that a log exists, with its offsets, settings and cursors. Comes with every other right on that log. */
     DESCRIBE,
     /** See the members and the leader. Comes with every right on any log. */
     STATUS;
 
     boolean isOnLogs() {
-        return this != METRICS && this != STATUS;
+        return this != METRICS && this != ADMIN && this != STATUS;
     }
 
     @Override

@@ -80,7 +80,7 @@ class RpcServerTest {
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
         metrics = new NodeMetrics();
-        server = RpcServer.start(config, logs, metrics, Guard.plaintext("n1"));
+        server = RpcServer.start(config, logs, metrics, Guard.plaintext("n1"), null);
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .build();

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
@@ -32,6 +33,7 @@ public final class OtherClusters implements PeerCall.Interceptor {
             case InstallSnapshotRequestProto part -> part.getServerRequest();
             case StartLeaderElectionRequestProto start -> start.getServerRequest();
             case ReadIndexRequestProto read -> read.getServerRequest();
+            case RaftClientRequestProto own -> own.getRpcRequest();
             default -> null; // not a request, and refused later
         };
         if (header != null && !header.getRequestorId().toStringUtf8().equals(call.from())) {

@@ -12,6 +12,7 @@ import java.util.concurrent.CompletionException;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
@@ -55,6 +56,8 @@ final class PeerService implements PeerCall.Handler {
                             .thenApply(index -> ReadIndexReplyProto.newBuilder()
                                     .setReadIndex(index)
                                     .build());
+                case RaftClientRequestProto _ ->
+                    throw new ProtocolException("node " + server.getId() + " does not know this request; upgrade it");
                 default -> throw new ProtocolException("found an answer, expected a request");
             };
         } catch (IOException | RuntimeException e) {

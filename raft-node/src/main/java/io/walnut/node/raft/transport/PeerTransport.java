@@ -22,6 +22,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
@@ -54,6 +55,8 @@ final class PeerTransport implements RaftServerRpc {
     final Loop sending;
     /** Reads a follower's entries, syncs them and answers. */
     private final Loop storing;
+    /** Sends {@link PeerRequests}. */
+    private final Loop asking = new Loop("peer-ask");
 
     final ReadConfirmations reads = new ReadConfirmations();
 
@@ -100,12 +103,15 @@ final class PeerTransport implements RaftServerRpc {
                 new LeaderLoss(server, this, blocking)::disconnected);
     }
 
-    /** Sends a request. The future completes in {@link #sending} or {@link #control}, according to the lane. */
+    /** Sends a request. The future completes in the loop of the lane. */
     <R extends MessageLite> CompletableFuture<R> call(RaftPeerId to, Lane lane, MessageLite request, Class<R> type) {
         return links.computeIfAbsent(new Route(to, lane), this::newLink).call(request, type, patience(request));
     }
 
     private Duration patience(MessageLite request) {
+        if (request instanceof RaftClientRequestProto) {
+            return PeerRequests.PATIENCE;
+        }
         return request instanceof InstallSnapshotRequestProto part
                         && part.getSnapshotChunk().getDone()
                 ? INSTALLATION
@@ -114,7 +120,11 @@ final class PeerTransport implements RaftServerRpc {
 
     private PeerLink newLink(Route route) {
         return new PeerLink(
-                route.lane == Lane.DATA ? sending : control,
+                switch (route.lane) {
+                    case DATA -> sending;
+                    case BULK -> asking;
+                    case CONTROL -> control;
+                },
                 door,
                 blocking,
                 route.lane,
@@ -205,5 +215,6 @@ final class PeerTransport implements RaftServerRpc {
         control.close(); // first, because it hands sockets to the storing loop
         sending.close();
         storing.close();
+        asking.close();
     }
 }

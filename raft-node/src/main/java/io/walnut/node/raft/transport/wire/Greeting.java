@@ -16,7 +16,8 @@ record Greeting(Lane lane, String from, String to) {
     static final String ACCEPTED = NAME + " " + VERSION;
 
     private static final Pattern TEXT = Pattern.compile(
-            NAME + "\\n(\\d{1,9})\\n(\\d{1,9})\\n(DATA|CONTROL)\\n(\\P{Cc}+)\\n(\\P{Cc}+)(\\n.*)?", Pattern.DOTALL);
+            NAME + "\\n(\\d{1,9})\\n(\\d{1,9})\\n(DATA|BULK|CONTROL)\\n(\\P{Cc}+)\\n(\\P{Cc}+)(\\n.*)?",
+            Pattern.DOTALL);
 
     Frame frame() {
         return Frame.ofText(0, String.join("\n", NAME, "" + VERSION, "" + VERSION, lane.name(), from, to));

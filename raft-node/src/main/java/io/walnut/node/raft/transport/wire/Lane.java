@@ -4,6 +4,8 @@ package io.walnut.node.raft.transport.wire;
 public enum Lane {
     /** Entries and snapshots. Answers come in the order of the requests. */
     DATA,
+    /** Requests of our own that may be large or slow. Answers come as soon as they are ready. Older nodes refuse this lane. */
+    BULK,
     /** Everything else. Answers come as soon as they are ready. */
     CONTROL
 }

@@ -35,10 +35,13 @@ public final class PeerPort implements AutoCloseable {
     /** The limit for connections that have greeted. */
     static final int MAX_CONNECTIONS = 64;
 
+    private static final int UNSENT_BULK_BYTES = 96 << 20;
+
     private final String self;
     private final Door door;
     private final Loop control;
     private final Loop data;
+    private final Loop bulk = new Loop("peer-bulk");
     private final PeerCall.Handler handler;
     private final Consumer<String> onDisconnected;
     private final Warnings warnings = new Warnings(PeerPort.class);
@@ -75,6 +78,7 @@ public final class PeerPort implements AutoCloseable {
         ChannelFuture bound = Sockets.listen(control, address, channel -> new Connection(channel, ++connections))
                 .awaitUninterruptibly();
         if (!bound.isSuccess()) {
+            bulk.close();
             throw new IOException(
                     "cannot open the peer port at " + address + ": "
                             + bound.cause().getMessage(),
@@ -90,6 +94,14 @@ public final class PeerPort implements AutoCloseable {
     /** Returns the door for this port and for the links to other members. */
     public static Door door(Guard guard) {
         return new Door(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS);
+    }
+
+    private Loop loopOf(Lane lane) {
+        return switch (lane) {
+            case DATA -> data;
+            case BULK -> bulk;
+            case CONTROL -> control;
+        };
     }
 
     private Executor threadOf(Greeting member) {
@@ -115,6 +127,7 @@ public final class PeerPort implements AutoCloseable {
     @Override
     public void close() {
         boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
+        bulk.close();
     }
 
     /** Owned by the loop of its channel. */
@@ -168,9 +181,13 @@ public final class PeerPort implements AutoCloseable {
                 thread = threadOf(said);
                 welcome();
             } else {
+                if (said.lane() == Lane.BULK) {
+                    channel.config().setWriteBufferHighWaterMark(UNSENT_BULK_BYTES);
+                }
+                Loop loop = loopOf(said.lane());
                 var _ = channel.deregister().addListener(_ -> {
-                    var _ = data.events.register(channel).addListener(_ -> {
-                        data.own(channel);
+                    var _ = loop.events.register(channel).addListener(_ -> {
+                        loop.own(channel);
                         welcome();
                     });
                 });
@@ -213,7 +230,7 @@ public final class PeerPort implements AutoCloseable {
 
         /** Sends the answers that are due. Any thread may call it. */
         private void answer(Lane lane) {
-            Loop loop = lane == Lane.DATA ? data : control;
+            Loop loop = loopOf(lane);
             if (!loop.isCurrent()) {
                 loop.execute(() -> answer(lane));
                 return;
