@@ -2,25 +2,20 @@ package io.walnut.client;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
+import io.walnut.bytes.Checksums;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.protocol.v1.StoredBatch;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.zip.CRC32C;
 
 /** Decodes stored batches and verifies their checksums. */
 final class BatchCodec {
     private BatchCodec() {}
 
     static int crc32c(ByteString bytes) {
-        CRC32C crc = new CRC32C();
-        for (ByteBuffer part : bytes.asReadOnlyByteBufferList()) {
-            crc.update(part);
-        }
-        return (int) crc.getValue();
+        return Checksums.crc32c(bytes);
     }
 
     /**

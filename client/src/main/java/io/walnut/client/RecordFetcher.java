@@ -203,8 +203,8 @@ final class RecordFetcher {
         heardNanos = System.nanoTime();
         var channel = cluster.transport().channel(endpoint);
         MessageStream<?, ReadResponse> opened = tail
-                ? MessageStream.open(channel, LogServiceGrpc.getTailMethod(), tailRequest())
-                : MessageStream.open(channel, LogServiceGrpc.getReadMethod(), readRequest());
+                ? MessageStream.open(channel, PageParser.in(LogServiceGrpc.getTailMethod()), tailRequest())
+                : MessageStream.open(channel, PageParser.in(LogServiceGrpc.getReadMethod()), readRequest());
         stream = opened;
         if (closed || clientClosed) {
             // Whoever has just closed the reader may not have seen this stream.

@@ -3,6 +3,7 @@ package io.walnut.node.rpc;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
+import io.walnut.bytes.Checksums;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ErrorCode;
@@ -13,8 +14,6 @@ import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.LogPolicy;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.util.zip.CRC32C;
 
 /**
  * Checks a batch before it is appended: the checksum must match, every reader must be able to decode the records, and they must
@@ -72,11 +71,7 @@ final class BatchCheck {
     }
 
     static int crc32c(ByteString bytes) {
-        CRC32C crc = new CRC32C();
-        for (ByteBuffer part : bytes.asReadOnlyByteBufferList()) {
-            crc.update(part);
-        }
-        return (int) crc.getValue();
+        return Checksums.crc32c(bytes);
     }
 
     private int records(ByteString bytes) throws RequestException {
