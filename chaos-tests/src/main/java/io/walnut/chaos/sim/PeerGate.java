@@ -60,7 +60,7 @@ final class PeerGate implements PeerCall.Interceptor {
     }
 
     private void lost(PeerCall call, CompletableFuture<MessageLite> answer, int retries) {
-        if (call.lane() != Lane.DATA || retries == 0) {
+        if (call.lane() == Lane.CONTROL || retries == 0) {
             return;
         }
         if (net.next(new Link(call.from(), self)).isEmpty()

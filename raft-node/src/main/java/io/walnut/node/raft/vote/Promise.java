@@ -1,13 +1,19 @@
 package io.walnut.node.raft.vote;
 
+import io.walnut.node.raft.vote.StartRefusedException.Reason;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * How far a member's log must reach, because the other members rely on what it has acknowledged. Stored in the file
@@ -32,11 +38,57 @@ public record Promise(TermIndex end, boolean voteless, Map<String, TermIndex> ot
     /** The promise of a new member, and of one whose directory comes from a version that did not write this file. */
     static final Promise NONE = new Promise(TermIndex.INITIAL_VALUE, false, Map.of());
 
+    private static final Logger LOG = LoggerFactory.getLogger(PromiseKeeper.class);
     private static final int MAGIC = 0x31525057; // "WPR1"
     private static final int HEAD_BYTES = 32;
 
     public Promise {
         others = Map.copyOf(others);
+    }
+
+    /** Returns nothing if the file is damaged. */
+    static Optional<Promise> read(Path file) throws IOException {
+        return Files.exists(file) ? decode(ByteBuffer.wrap(Files.readAllBytes(file))) : Optional.of(NONE);
+    }
+
+    /** Compares the file with the log, and logs a loss. */
+    static Promise check(Path file, PromiseKeeper.Log log, boolean alone) throws IOException {
+        Optional<Promise> found = read(file);
+        Promise verdict = decide(file, found, log, alone);
+        if (found.filter(Promise::voteless).isPresent()) {
+            LOG.warn("{}: this node does not vote until it has caught up with a leader", file);
+        } else if (verdict.voteless) {
+            LOG.error(
+                    "{}: this node has lost entries that it had acknowledged ({}); it does not vote until it has caught up"
+                            + " with a leader",
+                    file,
+                    found.map(promised -> "the log does not reach " + promised.end)
+                            .orElse("the file is damaged"));
+        }
+        return verdict;
+    }
+
+    /**
+     * Decides as in the table of {@link PromiseKeeper}.
+     *
+     * @param found the content of the file, or empty if the file is damaged
+     */
+    static Promise decide(Path file, Optional<Promise> found, PromiseKeeper.Log log, boolean alone)
+            throws StartRefusedException {
+        if (found.isPresent() && !found.get().voteless && log.holds(found.get().end)) {
+            return found.get();
+        }
+        if (!alone) {
+            return found.orElse(NONE).withVoteless(true);
+        }
+        throw found.isEmpty()
+                ? new StartRefusedException(
+                        Reason.PROMISE_DAMAGED, file, "the file is damaged: its checksum or its format is wrong")
+                : new StartRefusedException(
+                        Reason.RECORDS_LOST,
+                        file,
+                        "this node had acknowledged entries up to " + found.get().end
+                                + ", but its log ends before that");
     }
 
     Promise withEnd(TermIndex newEnd) {

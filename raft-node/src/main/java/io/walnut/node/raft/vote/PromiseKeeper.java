@@ -1,9 +1,6 @@
 package io.walnut.node.raft.vote;
 
-import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -13,6 +10,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,6 +51,7 @@ public final class PromiseKeeper {
 
     private static final Logger LOG = LoggerFactory.getLogger(PromiseKeeper.class);
     private static final long INTERVAL_MS = 1_000;
+    private static final long SOON_MS = 50;
 
     /** The member's log. Called from any thread. */
     public interface Log {
@@ -93,6 +94,7 @@ public final class PromiseKeeper {
     private volatile Promise promise = Promise.NONE;
 
     private boolean unwritten;
+    private final AtomicBoolean due = new AtomicBoolean();
 
     private volatile @Nullable Member member;
 
@@ -107,8 +109,11 @@ public final class PromiseKeeper {
 
     private boolean failing;
 
+    private final Candidacy candidacy = new Candidacy();
+
     public PromiseKeeper(Path groupDirectory) {
         this.file = groupDirectory.resolve(FILE_NAME);
+        candidacy.require(() -> !isVoteless());
     }
 
     /**
@@ -119,53 +124,57 @@ public final class PromiseKeeper {
      * @throws StartRefusedException as in the table above; nothing has been written then
      */
     public synchronized void open(Log log, boolean alone, Elections elections) throws IOException {
-        Optional<Promise> found = read(file);
-        Promise verdict = decide(file, found, log, alone);
-        if (verdict.voteless()) {
-            LOG.error(
-                    "{}: this node has lost entries that it had acknowledged ({}); it does not vote until it has caught up"
-                            + " with a leader",
-                    file,
-                    found.map(promised -> promised.voteless()
-                                    ? "before its last stop"
-                                    : "the log does not reach " + promised.end())
-                            .orElse("the file is damaged"));
-            store(verdict);
-            elections.allow(false);
+        promise = Promise.check(file, log, alone);
+        if (isVoteless()) {
+            store(promise);
         }
-        promise = verdict;
+        candidacy.enforce(elections);
         member = new Member(log, elections);
         Future<?> _ = timer.scheduleWithFixedDelay(this::check, INTERVAL_MS, INTERVAL_MS, TimeUnit.MILLISECONDS);
     }
 
-    /**
-     * Decides as in the table above. Package-private so that a test can check every row.
-     *
-     * @param found the content of the file, or empty if the file is damaged
-     */
-    static Promise decide(Path file, Optional<Promise> found, Log log, boolean alone) throws StartRefusedException {
-        if (found.isPresent()
-                && !found.get().voteless()
-                && log.holds(found.get().end())) {
-            return found.get();
-        }
-        if (!alone) {
-            return found.orElse(Promise.NONE).withVoteless(true);
-        }
-        throw found.isEmpty()
-                ? new StartRefusedException(
-                        Reason.PROMISE_DAMAGED, file, "the file is damaged: its checksum or its format is wrong")
-                : new StartRefusedException(
-                        Reason.RECORDS_LOST,
-                        file,
-                        "this node had acknowledged entries up to "
-                                + found.get().end() + ", but its log ends before that");
+    /** Durably takes the vote from a member that has not been opened yet, until it has caught up with a leader. */
+    public static void forfeitVote(Path groupDirectory) throws IOException {
+        Path file = groupDirectory.resolve(FILE_NAME);
+        DurableFiles.replace(
+                file, Promise.read(file).orElse(Promise.NONE).withVoteless(true).encode());
     }
 
-    private static Optional<Promise> read(Path file) throws IOException {
-        return Files.exists(file)
-                ? Promise.decode(ByteBuffer.wrap(Files.readAllBytes(file)))
-                : Optional.of(Promise.NONE);
+    /** Whether a member that has not been opened yet was still catching up when it stopped. */
+    public static boolean hasForfeited(Path groupDirectory) throws IOException {
+        return Promise.read(groupDirectory.resolve(FILE_NAME))
+                .filter(Promise::voteless)
+                .isPresent();
+    }
+
+    /** Durably takes the vote from this running member, until it has caught up anew. Needs no lock of Ratis or the log. */
+    public synchronized void forfeitVote() throws IOException {
+        target = null;
+        if (member != null && (unwritten || !isVoteless())) {
+            store(promise.withVoteless(true));
+        }
+    }
+
+    /** Withholds the vote and the candidacy while there is a reason. Nothing is stored. The supplier must not block. */
+    public void abstainWhile(Supplier<Optional<String>> reason) {
+        candidacy.abstainWhile(reason);
+    }
+
+    /** Withholds only the candidacy while the condition is false. It must not block. */
+    public void standOnlyIf(BooleanSupplier condition) {
+        candidacy.require(condition);
+    }
+
+    public boolean mayStand() {
+        return candidacy.isPossible();
+    }
+
+    /** Allows or forbids the candidacy now instead of within a second. The caller must not hold Ratis's lock. */
+    public void reconsider() throws IOException {
+        Member now = member;
+        if (now != null && candidacy.hasChanged()) {
+            candidacy.enforce(now.elections);
+        }
     }
 
     /** Whether this member has lost entries and therefore must not vote. */
@@ -173,12 +182,17 @@ public final class PromiseKeeper {
         return promise.voteless();
     }
 
-    /** Describes acknowledged entries that this member or its leader has lost, and the consequence. Empty if none are known. */
+    /** Says why this member does not vote, or which acknowledged entries its leader has lost. Empty if all is well. */
     public Optional<String> problem() {
-        return isVoteless()
-                ? Optional.of(
-                        "this node has lost acknowledged entries; it does not vote until it has caught up with a leader")
-                : Optional.ofNullable(contradiction);
+        return whyNoVote().or(() -> Optional.ofNullable(contradiction));
+    }
+
+    Optional<String> whyNoVote() {
+        Promise now = promise;
+        return now.voteless()
+                ? Optional.of("this node " + (now.end().getIndex() < 0 ? "may lack" : "has lost")
+                        + " acknowledged entries; it does not vote until it has caught up with a leader")
+                : candidacy.abstention();
     }
 
     /**
@@ -243,6 +257,9 @@ public final class PromiseKeeper {
                 && (old == null || old.getTerm() < leaderTerm)) {
             target = last;
         }
+        if (isVoteless() && due.compareAndSet(false, true)) {
+            Future<?> _ = timer.schedule(this::check, SOON_MS, TimeUnit.MILLISECONDS);
+        }
     }
 
     /**
@@ -261,16 +278,18 @@ public final class PromiseKeeper {
                             + " until it has caught up",
                     file,
                     remembered);
-            loseVote(now, remembered);
+            loseVote(remembered);
         }
     }
 
-    private synchronized void loseVote(Member self, TermIndex end) {
-        promise = promise.withEnd(end).withVoteless(true); // counts even if the file cannot be written
-        unwritten = true;
+    private void loseVote(TermIndex end) {
         try {
-            self.elections.allow(false);
-            store(promise);
+            synchronized (this) {
+                promise = promise.withEnd(end).withVoteless(true); // counts even if the file cannot be written
+                unwritten = true;
+            }
+            reconsider();
+            forfeitVote();
         } catch (IOException e) {
             LOG.warn("{}: cannot write the file; retrying every second", file, e);
         }
@@ -278,8 +297,14 @@ public final class PromiseKeeper {
 
     /** Runs once a second, which also retries what failed. */
     void check() {
+        due.set(false);
+        Member now = member;
         try {
+            if (now != null) {
+                candidacy.enforce(now.elections);
+            }
             update();
+            reconsider();
             failing = false;
         } catch (IOException | RuntimeException e) {
             if (!failing) {
@@ -300,7 +325,6 @@ public final class PromiseKeeper {
         }
         TermIndex reached = target;
         if (reached == null || !now.log.holds(reached)) {
-            now.elections.allow(false); // again, because a candidacy may have begun meanwhile
             if (unwritten) {
                 store(promise);
             }
@@ -314,8 +338,8 @@ public final class PromiseKeeper {
         }
         TermIndex end = now.log.committed();
         store(promise.withVoteless(false).withEnd(end == null ? TermIndex.INITIAL_VALUE : end));
-        now.elections.allow(true);
-        LOG.info("{}: caught up with the leader of term {}; this node votes again", file, reached.getTerm());
+        target = null;
+        LOG.info("{}: caught up with the leader of term {}; this node may vote", file, reached.getTerm());
     }
 
     private void advance(Log log) throws IOException {
@@ -351,8 +375,13 @@ public final class PromiseKeeper {
      */
     public void close(boolean orderly) {
         timer.shutdown(); // does not interrupt a write
-        if (orderly) {
-            check();
+        try {
+            if (orderly) {
+                update();
+            }
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("{}: cannot write the file", file, e);
         }
+        member = null; // a check that is still scheduled must not write
     }
 }

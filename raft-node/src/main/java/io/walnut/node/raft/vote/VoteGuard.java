@@ -28,7 +28,7 @@ public final class VoteGuard implements PeerCall.Interceptor {
     public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
         switch (call.request()) {
             case RequestVoteRequestProto _, StartLeaderElectionRequestProto _
-            when promises.isVoteless() -> {
+            when promises.whyNoVote().isPresent() -> {
                 return CompletableFuture.failedFuture(
                         new IOException(promises.problem().orElse("no vote")));
             }

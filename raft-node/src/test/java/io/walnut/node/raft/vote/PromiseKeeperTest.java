@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
@@ -106,11 +107,11 @@ class PromiseKeeperTest {
     void everyRowOfTheTable(Row row) throws IOException {
         log.endingAt(row.logEnd());
         if (row.refusal() == null) {
-            assertThat(PromiseKeeper.decide(directory, row.promised(), log, row.alone())
+            assertThat(Promise.decide(directory, row.promised(), log, row.alone())
                             .voteless())
                     .isEqualTo(row.voteless());
         } else {
-            assertThatThrownBy(() -> PromiseKeeper.decide(directory, row.promised(), log, row.alone()))
+            assertThatThrownBy(() -> Promise.decide(directory, row.promised(), log, row.alone()))
                     .isInstanceOfSatisfying(
                             StartRefusedException.class,
                             e -> assertThat(e.reason()).isEqualTo(row.refusal()))
@@ -121,8 +122,7 @@ class PromiseKeeperTest {
     @Test
     void anEntryOfAnotherTermAtThePromisedPlaceIsALoss() throws IOException {
         log.endingAt(100).term = 2;
-        assertThat(PromiseKeeper.decide(directory, Optional.of(PROMISED), log, false)
-                        .voteless())
+        assertThat(Promise.decide(directory, Optional.of(PROMISED), log, false).voteless())
                 .isTrue();
     }
 
@@ -155,7 +155,7 @@ class PromiseKeeperTest {
 
         log.endingAt(200);
         await("the vote", () -> !keeper.isVoteless());
-        assertThat(mayStand).isTrue();
+        await("the candidacy", () -> mayStand);
         assertThat(keeper.problem()).isEmpty();
         assertThat(written()).hasValue(new Promise(TermIndex.valueOf(4, 200), false, Map.of()));
     }
@@ -246,6 +246,33 @@ class PromiseKeeperTest {
             assertThat(Promise.decode(ByteBuffer.wrap(Arrays.copyOf(good, length))))
                     .isEmpty();
         }
+    }
+
+    @Test
+    void anAbstentionLastsAsLongAsItsReasonAndIsNotStored() throws IOException {
+        AtomicReference<Optional<String>> reason = new AtomicReference<>(Optional.of("damaged"));
+        PromiseKeeper keeper = start(log.endingAt(100));
+        keeper.abstainWhile(reason::get);
+        assertThat(keeper.whyNoVote()).hasValue("damaged");
+        assertThat(keeper.problem()).hasValue("damaged");
+        keeper.check();
+        assertThat(mayStand).isFalse();
+        assertThat(written()).hasValue(PROMISED);
+
+        reason.set(Optional.empty());
+        keeper.check();
+        assertThat(mayStand).isTrue();
+        assertThat(keeper.problem()).isEmpty();
+    }
+
+    @Test
+    void aForfeitedVoteIsWithheldAlthoughTheLogIsWhole() throws IOException {
+        write(PROMISED);
+        PromiseKeeper.forfeitVote(directory);
+
+        assertThat(start(log.endingAt(100)).isVoteless()).isTrue();
+        assertThat(mayStand).isFalse();
+        assertThat(written()).hasValue(PROMISED.withVoteless(true));
     }
 
     private PromiseKeeper start() throws IOException {
