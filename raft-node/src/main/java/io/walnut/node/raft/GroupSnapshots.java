@@ -2,8 +2,12 @@ package io.walnut.node.raft;
 
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.snapshot.HeldSnapshots;
+import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
+import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -13,12 +17,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Takes snapshots of this member, for {@link SnapshotTimer} and on request. */
-final class GroupSnapshots implements SnapshotTimer.Member {
+public final class GroupSnapshots implements SnapshotTimer.Member {
     private static final Logger LOG = LoggerFactory.getLogger(GroupSnapshots.class);
 
     private final RaftServer.Division division;
     private final WalnutStateMachine stateMachine;
     private final DiskRoom room;
+    private final SnapshotStore store;
 
     /** Index up to which {@link #makeRoom} last purged the log, or -1. */
     private volatile long madeRoomUpTo = -1;
@@ -28,6 +33,7 @@ final class GroupSnapshots implements SnapshotTimer.Member {
         this.division = division;
         this.stateMachine = stateMachine;
         this.room = room;
+        this.store = stateMachine.getStateMachineStorage();
     }
 
     /** {@link RaftGroupNode#takeSnapshot}. */
@@ -37,6 +43,39 @@ final class GroupSnapshots implements SnapshotTimer.Member {
             return RaftLog.INVALID_LOG_INDEX; // a benchmark on Ratis's own log
         }
         return IOUtils.getFromFuture(applier.takeSnapshot(), () -> "a snapshot", TimeDuration.ONE_MINUTE);
+    }
+
+    /** Takes a snapshot and holds it for a backup. */
+    public HeldSnapshots.Held hold(long id) throws IOException {
+        takeSnapshot();
+        try {
+            return held().hold(id, store, stateMachine.wal());
+        } catch (WalCorruptException | NoSuchFileException e) {
+            suspect();
+            throw e;
+        }
+    }
+
+    public HeldSnapshots held() {
+        return store.held();
+    }
+
+    /** See {@link SnapshotStore#suspect}. */
+    public void suspect() {
+        store.suspect();
+    }
+
+    void sweep() {
+        try {
+            store.sweep(division.getInfo().getLastAppliedIndex());
+        } catch (IOException | RuntimeException e) { // an exception would end the timer's task
+            LOG.debug("node={} cannot delete files of snapshots; retrying", division.getId(), e);
+        }
+    }
+
+    @Override
+    public boolean hasOutdatedSnapshots() {
+        return store.isOutdated();
     }
 
     @Override

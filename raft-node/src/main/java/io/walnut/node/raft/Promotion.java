@@ -76,18 +76,23 @@ public final class Promotion {
     }
 
     private static void appendMembers(Path group, RaftOptions to) throws IOException {
+        try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
+            appendMembers(wal, to);
+        }
+    }
+
+    /** Durably ends the log with an entry that names the members of the new cluster. */
+    static void appendMembers(Wal wal, RaftOptions to) throws IOException {
         RaftConfigurationProto.Builder members = RaftConfigurationProto.newBuilder();
         GroupStart.group(to, RaftGroupId.valueOf(to.groupId()))
                 .getPeers()
                 .forEach(peer -> members.addPeers(peer.getRaftPeerProto()));
-        try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
-            LogEntryProto entry = LogEntryProto.newBuilder()
-                    .setTerm(EntryTag.term(wal.tag(wal.endLsn() - 1)))
-                    .setIndex(wal.endLsn())
-                    .setConfigurationEntry(members)
-                    .build();
-            wal.awaitDurable(wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray()))));
-        }
+        LogEntryProto entry = LogEntryProto.newBuilder()
+                .setTerm(EntryTag.term(wal.tag(wal.endLsn() - 1)))
+                .setIndex(wal.endLsn())
+                .setConfigurationEntry(members)
+                .build();
+        wal.awaitDurable(wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray()))));
     }
 
     /** Applies the whole log: what is on the disk of a group's only member is committed. */
@@ -116,6 +121,5 @@ public final class Promotion {
         }
         // An older snapshot lacks records, and must never be sent in place of this one.
         snapshots.keepLatest();
-        DurableFiles.syncDirectory(snapshots.getSnapshotDir().toPath());
     }
 }

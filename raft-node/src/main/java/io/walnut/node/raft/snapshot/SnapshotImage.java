@@ -1,6 +1,9 @@
 package io.walnut.node.raft.snapshot;
 
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.tool.SegmentFile;
 import java.io.BufferedOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -36,12 +39,35 @@ import java.util.zip.CheckedOutputStream;
  */
 public record SnapshotImage(
         long term, long index, long neededLsn, ByteBuffer configuration, List<String> segments, ByteBuffer state) {
-    static final String FILE_NAME = "image";
+    public static final String FILE_NAME = "image";
     private static final int MAGIC = 0x57534e31; // "WSN1"
     private static final int BUFFER_BYTES = 1 << 16;
 
     public SnapshotImage {
         segments = List.copyOf(segments);
+    }
+
+    /** Checks that segments with these LSNs hold all that the snapshot needs. They do not if the WAL had a hole. */
+    public void requireCoveredBy(List<LsnRange> ranges) throws WalCorruptException {
+        long next = Math.min(index, neededLsn);
+        for (LsnRange range : ranges) {
+            if (range.from() > next) {
+                break;
+            }
+            next = range.to();
+        }
+        if (next <= index || ranges.size() != segments.size()) {
+            throw new WalCorruptException("the snapshot at index " + index + " lacks entry " + next);
+        }
+    }
+
+    /** The same for the segments in a directory. */
+    public void requireCoveredIn(Path directory) throws IOException {
+        List<LsnRange> ranges = new ArrayList<>();
+        for (String name : segments) {
+            ranges.add(SegmentFile.range(directory.resolve(name)));
+        }
+        requireCoveredBy(ranges);
     }
 
     /** Writes the fields of {@code head}, except its state, and then {@code state}. The file is synced on return. */
@@ -77,11 +103,11 @@ public record SnapshotImage(
      *
      * @throws IOException if it is damaged or not a snapshot
      */
-    static SnapshotImage read(Path file) throws IOException {
+    public static SnapshotImage read(Path file) throws IOException {
         ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(file));
         int end = in.limit() - Integer.BYTES;
         if (end < Integer.BYTES || in.getInt(end) != crc(in.slice(0, end)) || in.getInt() != MAGIC) {
-            throw new IOException(file + ": the snapshot is damaged: its checksum or its format is wrong");
+            throw new WalCorruptException(file + ": the snapshot is damaged: its checksum or its format is wrong");
         }
         in.limit(end);
         long term = in.getLong();

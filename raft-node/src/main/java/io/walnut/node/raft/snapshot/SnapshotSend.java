@@ -1,10 +1,12 @@
 package io.walnut.node.raft.snapshot;
 
+import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -27,24 +29,25 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 
 /**
- * Creates the messages that send a snapshot to a follower, without copying the files into the heap.
+ * Creates the messages with which Ratis installs a snapshot. Usually there are two, {@link #announcement} and {@link #completion},
+ * and a {@link SnapshotPush} sends the files in between. An older follower gets the files in the messages of {@link #iterator}.
  *
- * <p>All files are mapped at the beginning, so that they can be deleted when a newer snapshot replaces this one.
+ * <p>All files are open until {@link #close}, so that they can be deleted when a newer snapshot replaces this one.
  *
  * <p>The chunks have the format that {@code org.apache.ratis.server.storage.SnapshotManager} expects.
  */
-public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto> {
-    private record Mapped(String name, ByteBuffer bytes) {}
+public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>, Closeable {
+    private record Open(String name, FileChannel channel, long bytes) {}
 
-    private final SnapshotInfo snapshot;
-    private final String requestId;
+    final SnapshotInfo snapshot;
+    final String requestId;
     private final int chunkBytes;
     private final Function<SnapshotChunkProto, InstallSnapshotRequestProto> envelope;
-    private final List<Mapped> files = new ArrayList<>();
+    private final List<Open> files = new ArrayList<>();
     private long totalBytes;
 
     /**
-     * Maps the files of a snapshot.
+     * Opens the files of a snapshot.
      *
      * @param directory the directory with all snapshots; file names in the messages are relative to it
      * @param envelope wraps a chunk into a request, see {@link #envelope}
@@ -63,10 +66,54 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
         for (FileInfo file : snapshot.getFiles()) {
             Path name = Path.of(RaftStorageDirectory.STATE_MACHINE_DIR_NAME)
                     .resolve(directory.toAbsolutePath().relativize(file.getPath()));
-            try (FileChannel channel = FileChannel.open(file.getPath(), StandardOpenOption.READ)) {
-                files.add(new Mapped(name.toString(), channel.map(FileChannel.MapMode.READ_ONLY, 0, channel.size())));
-                totalBytes += channel.size();
+            try {
+                long bytes = Files.size(file.getPath());
+                files.add(new Open(name.toString(), FileChannel.open(file.getPath()), bytes));
+                totalBytes += bytes;
+            } catch (IOException e) {
+                close();
+                throw e;
             }
+        }
+    }
+
+    /** Has the follower check the leader's term, and say whether it needs the snapshot. */
+    public InstallSnapshotRequestProto announcement() {
+        return envelope.apply(message().build());
+    }
+
+    /**
+     * Has the follower install the files that it has received. Ratis would also install an empty directory, as it finds one after a
+     * restart. So this appends no bytes to the image, which fails if that is missing. Ratis needs a new file before that.
+     */
+    public InstallSnapshotRequestProto completion() {
+        String root = RaftStorageDirectory.STATE_MACHINE_DIR_NAME + "/";
+        return envelope.apply(message()
+                .addFileChunks(FileChunkProto.newBuilder().setFilename(root + SnapshotReceiver.VERIFIED))
+                .addFileChunks(FileChunkProto.newBuilder()
+                        .setFilename(
+                                root + snapshot.getTerm() + "-" + snapshot.getIndex() + "/" + SnapshotImage.FILE_NAME)
+                        .setOffset(files.getFirst().bytes))
+                .setDone(true)
+                .build());
+    }
+
+    private SnapshotChunkProto.Builder message() {
+        return SnapshotChunkProto.newBuilder()
+                .setRequestId(requestId)
+                .setTermIndex(snapshot.getTermIndex().toProto())
+                .setTotalSize(totalBytes);
+    }
+
+    /** Returns a view of {@code buffer}, filled from a file. Thread-safe. */
+    ByteString read(int file, long position, ByteBuffer buffer) throws IOException {
+        return UnsafeByteOperations.unsafeWrap(SnapshotFile.read(files.get(file).channel, position, buffer));
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (Open file : files) {
+            file.channel.close();
         }
     }
 
@@ -107,17 +154,22 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
             if (!hasNext()) {
                 throw new NoSuchElementException("there are only " + request + " chunks");
             }
-            Mapped from = files.get(file);
-            int length = Math.min(chunkBytes, from.bytes.limit() - position);
-            ByteBuffer data = from.bytes.slice(position, length);
-            md5.update(data.duplicate());
-            boolean lastOfFile = position + length == from.bytes.limit();
+            Open from = files.get(file);
+            int length = (int) Math.min(chunkBytes, from.bytes - position);
+            ByteString data;
+            try {
+                data = read(file, position, ByteBuffer.allocate(length));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            md5.update(data.asReadOnlyByteBuffer());
+            boolean lastOfFile = position + length == from.bytes;
             FileChunkProto chunk = FileChunkProto.newBuilder()
                     .setFilename(from.name)
                     .setOffset(position)
                     .setChunkIndex(chunkOfFile)
                     .setDone(lastOfFile)
-                    .setData(UnsafeByteOperations.unsafeWrap(data))
+                    .setData(data)
                     .setFileDigest(lastOfFile ? ByteString.copyFrom(md5.digest()) : ByteString.EMPTY)
                     .build();
             if (lastOfFile) {
@@ -128,12 +180,9 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
                 chunkOfFile++;
                 position += length;
             }
-            return envelope.apply(SnapshotChunkProto.newBuilder()
-                    .setRequestId(requestId)
+            return envelope.apply(message()
                     .setRequestIndex(request++)
-                    .setTermIndex(snapshot.getTermIndex().toProto())
                     .addFileChunks(chunk)
-                    .setTotalSize(totalBytes)
                     .setDone(!hasNext())
                     .build());
         }

@@ -4,7 +4,6 @@ import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.log.SnapshotSource;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.wal.Checkpoint;
 import io.walnut.wal.Wal;
 import java.io.File;
 import java.io.IOException;
@@ -17,12 +16,13 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
-import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
@@ -39,12 +39,15 @@ import org.slf4j.LoggerFactory;
  *   snapshots/TERM-INDEX/*.seg        hard links to the WAL segments that the snapshot needs
  *   building/                         a snapshot being taken
  *   incoming/snapshot-REQUEST/...     a snapshot being received; Ratis writes here
+ *   received/                         its files while they arrive ({@link SnapshotReceiver})
  *   replaced/                         the old snapshots during an installation
+ *   discarded/                        what an installation has made useless, until it is deleted
+ *   held/                             snapshots that backups read ({@link HeldSnapshots})
  * </pre>
  *
  * <p>To install a snapshot, Ratis renames {@code incoming/snapshot-REQUEST} to {@code snapshots} and deletes the old directory,
  * all without a sync. {@link #beforeInstall} therefore first makes the received files durable and moves the old directory aside,
- * and {@link #installed} deletes it only after the WAL has adopted the new segments. A crash at any point leaves at least one
+ * and {@link #installed} discards it only after the WAL has adopted the new segments. A crash at any point leaves at least one
  * valid snapshot, which {@link #open} finds. See ADR 7.
  *
  * <p>Thread-safe. Taking, installing and cleaning up snapshots exclude each other.
@@ -52,47 +55,19 @@ import org.slf4j.LoggerFactory;
 public final class SnapshotStore implements StateMachineStorage, SnapshotSource {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotStore.class);
 
-    private record Snapshot(Path directory, SnapshotImage image, Info info) {
-        static Snapshot of(Path directory, SnapshotImage image) {
-            List<FileInfo> files = new ArrayList<>();
-            files.add(new FileInfo(directory.resolve(SnapshotImage.FILE_NAME).toAbsolutePath(), null));
-            image.segments()
-                    .forEach(name ->
-                            files.add(new FileInfo(directory.resolve(name).toAbsolutePath(), null)));
-            // Without the state, which may be large and is read again when the member starts from it.
-            SnapshotImage head = new SnapshotImage(
-                    image.term(),
-                    image.index(),
-                    image.neededLsn(),
-                    image.configuration(),
-                    image.segments(),
-                    ByteBuffer.allocate(0));
-            return new Snapshot(
-                    directory, head, new Info(TermIndex.valueOf(image.term(), image.index()), List.copyOf(files)));
-        }
-
-        long index() {
-            return image.index();
-        }
-    }
-
-    private record Info(TermIndex termIndex, List<FileInfo> files) implements SnapshotInfo {
-        @Override
-        public TermIndex getTermIndex() {
-            return termIndex;
-        }
-
-        @Override
-        public List<FileInfo> getFiles() {
-            return files;
-        }
-    }
-
     private final Path group;
     private final Path snapshots;
     private final Path building;
     private final Path incoming;
     private final Path replaced;
+    private final Path discarded;
+    private final SnapshotReceiver receiver;
+    private final HeldSnapshots held;
+    private final AtomicBoolean outdated = new AtomicBoolean();
+    private volatile Runnable onSuspect = () -> {};
+
+    /** Whether the receiver has verified the snapshot that was installed last. Guarded by this. */
+    private boolean verified;
 
     /** Valid snapshots, newest first. */
     private volatile List<Snapshot> valid = List.of();
@@ -110,12 +85,45 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         this.building = group.resolve("building");
         this.incoming = group.resolve("incoming");
         this.replaced = group.resolve("replaced");
+        this.discarded = group.resolve("discarded");
+        this.receiver = new SnapshotReceiver(group.resolve("received"), incoming, System::nanoTime);
+        this.held = new HeldSnapshots(group.resolve("held"), System::nanoTime);
+    }
+
+    public SnapshotReceiver receiver() {
+        return receiver;
+    }
+
+    public HeldSnapshots held() {
+        return held;
+    }
+
+    /** Notes that snapshots link to files which are damaged, or which the WAL has replaced. The next one replaces them all. */
+    public void outdate() {
+        outdated.set(true);
+    }
+
+    /** Notes that a copy of a snapshot was damaged. The cause may be in the snapshot, or in the WAL as well. */
+    public void suspect() {
+        outdate();
+        onSuspect.run();
+    }
+
+    /** Sets what checks the WAL after {@link #suspect}. */
+    public void onSuspect(Runnable check) {
+        onSuspect = check;
+    }
+
+    public boolean isOutdated() {
+        return outdated.get();
     }
 
     /** Finds the valid snapshots, and deletes unfinished ones that a crash has left. */
     public synchronized void open() throws IOException {
         DurableFiles.deleteTree(building);
         DurableFiles.deleteTree(incoming);
+        DurableFiles.deleteTree(discarded);
+        held.deleteLeftovers();
         for (Path directory : subdirectories(group)) {
             // Ratis moves the old directory here during an installation, and a crash may keep it from deleting it.
             if (directory.getFileName().toString().startsWith("snapshots.")) {
@@ -165,11 +173,19 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     public synchronized void take(TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal)
             throws IOException {
         // A newer one may have been installed while this call waited for the lock.
-        if (latest().filter(latest -> latest.getIndex() >= at.getIndex()).isPresent()) {
+        long latest = latest().map(TermIndex::getIndex).orElse(-1L);
+        if (latest > at.getIndex() || (latest == at.getIndex() && !isOutdated())) {
             return;
         }
+        boolean replacing = outdated.getAndSet(false);
         try {
             build(at, configuration, state, wal);
+            if (replacing) {
+                keepLatest();
+            }
+        } catch (IOException | RuntimeException e) {
+            outdated.compareAndSet(false, replacing);
+            throw e;
         } finally {
             // After a failure, the links would keep the disk space of segments that the log may have deleted.
             DurableFiles.deleteTree(building);
@@ -177,24 +193,14 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     }
 
     private void build(TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal) throws IOException {
-        Path target = snapshots.resolve(at.getTerm() + "-" + at.getIndex());
+        String name = at.getTerm() + "-" + at.getIndex();
+        // An outdated snapshot at the same index must stay until this one is durable.
+        boolean taken = !valid.isEmpty() && valid.getFirst().directory().endsWith(name);
+        Path target = snapshots.resolve(taken ? name + "-again" : name);
+        valid = valid.stream().filter(old -> !old.directory().equals(target)).toList();
         DurableFiles.deleteTree(target);
         Files.createDirectories(building);
-        Checkpoint checkpoint = wal.checkpoint(building);
-        long floor = Math.min(at.getIndex(), state.neededLsn());
-        List<String> segments = new ArrayList<>();
-        for (Checkpoint.CheckpointSegment segment : checkpoint.segments()) {
-            if (segment.baseLsn() <= at.getIndex() && segment.endLsn() > floor) {
-                segments.add(segment.path().getFileName().toString());
-            } else {
-                // The link would keep the disk space of a segment that is about to be trimmed.
-                Files.delete(segment.path());
-            }
-        }
-        SnapshotImage head = new SnapshotImage(
-                at.getTerm(), at.getIndex(), state.neededLsn(), configuration, segments, ByteBuffer.allocate(0));
-        SnapshotImage.write(building.resolve(SnapshotImage.FILE_NAME), head, state);
-        DurableFiles.syncDirectory(building);
+        SnapshotImage head = Snapshot.write(building, at, configuration, state, wal);
         Files.createDirectories(snapshots);
         Files.move(building, target, StandardCopyOption.ATOMIC_MOVE);
         DurableFiles.syncDirectory(snapshots);
@@ -206,11 +212,17 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
                 unusable.stream().filter(directory -> !directory.equals(target)).toList();
     }
 
+    /** Links the latest snapshot into {@code target}, as {@link Snapshot#linkInto} does. */
+    synchronized HeldSnapshots.Held linkLatest(Path target, Wal wal) throws IOException {
+        if (valid.isEmpty() || !takenOver.isDone()) {
+            throw new IOException("this node has not caught up with its cluster; ask another one");
+        }
+        return valid.getFirst().linkInto(target, wal);
+    }
+
     /** Reads the latest snapshot, including its state. */
     public synchronized Optional<SnapshotImage> readLatest() throws IOException {
-        return valid.isEmpty()
-                ? Optional.empty()
-                : Optional.of(SnapshotImage.read(valid.getFirst().directory.resolve(SnapshotImage.FILE_NAME)));
+        return valid.isEmpty() ? Optional.empty() : Optional.of(valid.getFirst().read());
     }
 
     /**
@@ -235,7 +247,8 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
 
     @Override
     public synchronized void afterInstall() throws IOException {
-        DurableFiles.syncTree(snapshots);
+        verified = Files.deleteIfExists(snapshots.resolve(SnapshotReceiver.VERIFIED));
+        DurableFiles.syncDirectory(snapshots); // beforeInstall has synced the files
         DurableFiles.syncDirectory(group);
         rescan();
     }
@@ -243,14 +256,14 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     @Override
     public synchronized void adoptInto(Wal wal) throws IOException {
         Snapshot latest = valid.getFirst();
-        DurableFiles.syncTree(snapshots);
-        DurableFiles.syncDirectory(group);
-        wal.adopt(
-                latest.image.segments().stream().map(latest.directory::resolve).toList(), latest.index() + 1);
-        LOG.info(
-                "snapshot={}: the log has adopted its {} segments",
-                latest.directory,
-                latest.image.segments().size());
+        if (verified) { // reading the segments again would keep the server's lock for long
+            wal.adoptVerified(latest.segments(), latest.index() + 1);
+        } else {
+            DurableFiles.syncTree(snapshots);
+            DurableFiles.syncDirectory(group);
+            wal.adopt(latest.segments(), latest.index() + 1);
+        }
+        LOG.info("snapshot={}: the log has adopted its segments", latest.directory());
     }
 
     @Override
@@ -261,12 +274,29 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         }
         try {
             synchronized (this) {
-                DurableFiles.deleteTree(replaced);
-                DurableFiles.deleteTree(incoming);
+                discard(replaced);
+                discard(incoming);
             }
             takenOver.complete(null);
         } catch (IOException e) {
             takenOver.completeExceptionally(e);
+        }
+    }
+
+    /** Only renames, because the server's lock is held, and deleting large files takes long. */
+    private void discard(Path directory) throws IOException {
+        if (Files.exists(directory)) {
+            Files.createDirectories(discarded);
+            Files.move(directory, discarded.resolve(UUID.randomUUID().toString()));
+        }
+    }
+
+    /** Deletes what installations and backups no longer need. One thread calls this about every second. */
+    public void sweep(long appliedIndex) throws IOException {
+        held.dropAbandoned();
+        receiver.dropUseless(appliedIndex);
+        for (Path directory : subdirectories(discarded)) {
+            DurableFiles.deleteTree(directory);
         }
     }
 
@@ -288,21 +318,22 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
 
     @Override
     public Optional<TermIndex> latest() {
-        return valid.stream().findFirst().map(snapshot -> snapshot.info.termIndex);
+        return valid.stream().findFirst().map(snapshot -> snapshot.info().getTermIndex());
     }
 
     @Override
     public Optional<LogEntryProto> configuration() throws IOException {
         ByteBuffer bytes = valid.isEmpty()
                 ? ByteBuffer.allocate(0)
-                : valid.getFirst().image.configuration();
+                : valid.getFirst().image().configuration();
         return bytes.hasRemaining() ? Optional.of(EntryBytes.decode(bytes)) : Optional.empty();
     }
 
     @Override
     public long trimFloor() {
         return valid.stream()
-                .mapToLong(snapshot -> Math.min(snapshot.index(), snapshot.image.neededLsn()))
+                .mapToLong(
+                        snapshot -> Math.min(snapshot.index(), snapshot.image().neededLsn()))
                 .min()
                 .orElse(0);
     }
@@ -320,7 +351,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     @Override
     public @Nullable SnapshotInfo getLatestSnapshot() {
         List<Snapshot> now = valid;
-        return now.isEmpty() ? null : now.getFirst().info;
+        return now.isEmpty() ? null : now.getFirst().info();
     }
 
     @Override
@@ -328,16 +359,19 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         keepNewest(Math.max(1, policy.getNumSnapshotsRetained()));
     }
 
-    /** Deletes all snapshots except the latest. */
-    public void keepLatest() throws IOException {
+    /** Deletes all snapshots except the latest. Durable on return. */
+    public synchronized void keepLatest() throws IOException {
         keepNewest(1);
+        if (Files.exists(snapshots)) {
+            DurableFiles.syncDirectory(snapshots);
+        }
     }
 
     private synchronized void keepNewest(int keep) throws IOException {
         List<Snapshot> old = valid.stream().skip(keep).toList();
         valid = valid.stream().limit(keep).toList();
         for (Snapshot snapshot : old) {
-            DurableFiles.deleteTree(snapshot.directory);
+            DurableFiles.deleteTree(snapshot.directory());
         }
         if (!valid.isEmpty()) {
             for (Path directory : unusable) {

@@ -35,6 +35,11 @@ public final class SnapshotTimer {
 
         boolean isShortOfRoom();
 
+        /** See {@link SnapshotStore#outdate}. */
+        default boolean hasOutdatedSnapshots() {
+            return false;
+        }
+
         /** Returns whether the WAL has at least a segment's worth of bytes that no named log needs. */
         boolean hasMuchToFree();
 
@@ -79,7 +84,10 @@ public final class SnapshotTimer {
         Duration since = Duration.ofNanos(nanoClock.getAsLong() - lastNanos);
         boolean forRoom = (canFreeSpace && since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.isShortOfRoom())
                 || (since.compareTo(BETWEEN_FOR_SPACE) >= 0 && member.hasMuchToFree());
-        boolean due = forRoom || bytes >= everyBytes || (bytes > 0 && since.compareTo(every) >= 0);
+        boolean due = forRoom
+                || (since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.hasOutdatedSnapshots())
+                || bytes >= everyBytes
+                || (bytes > 0 && since.compareTo(every) >= 0);
         if (!due || since.compareTo(waitAfterFailure) < 0) {
             if (member.isShortOfRoom()) {
                 member.finishMakingRoom();

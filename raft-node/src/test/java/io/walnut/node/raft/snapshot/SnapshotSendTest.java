@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.ArrayList;
@@ -13,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.FileChunkProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
@@ -21,6 +23,8 @@ import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 class SnapshotSendTest {
@@ -97,12 +101,28 @@ class SnapshotSendTest {
         sent.forEach((name, bytes) -> assertThat(bytes.toByteArray()).isEqualTo(written.get(name)));
     }
 
-    /** The transport holds on to every message for a time: to its bytes it may, for they take no heap. */
     @Test
-    void noChunkIsOnTheHeap() throws IOException {
-        assertThat(chunks(send(3 * CHUNK)))
-                .allSatisfy(chunk -> assertThat(chunk.getFileChunks(0).getData().asReadOnlyByteBuffer())
-                        .satisfies(data -> assertThat(data.isDirect()).isTrue()));
+    @EnabledOnOs(OS.LINUX)
+    void nothingKeepsTheSpaceOfTheFilesAfterwards() throws IOException {
+        try (SnapshotSend send = send(3 * CHUNK)) {
+            assertThat(chunks(send)).hasSize(3);
+            assertThat(openOrMapped()).contains(directory.toString());
+        }
+        assertThat(openOrMapped()).doesNotContain(directory.toString());
+    }
+
+    static String openOrMapped() throws IOException {
+        StringBuilder files = new StringBuilder(Files.readString(Path.of("/proc/self/maps")));
+        try (Stream<Path> descriptors = Files.list(Path.of("/proc/self/fd"))) {
+            for (Path descriptor : descriptors.toList()) {
+                try {
+                    files.append(Files.readSymbolicLink(descriptor));
+                } catch (NoSuchFileException e) {
+                    // closed meanwhile
+                }
+            }
+        }
+        return files.toString();
     }
 
     @Test

@@ -165,7 +165,7 @@ class SnapshotStoreTest {
         Member(RecordingState installed) throws IOException {
             Path directory = group.resolve("member");
             machine = new WalnutStateMachine(installed, directory, WalOptions.defaults(), new AppliedSignal(), _ -> {});
-            snapshots = (SnapshotStore) machine.getStateMachineStorage();
+            snapshots = machine.getStateMachineStorage();
             snapshots.open();
             machine.getLifeCycle().transition(LifeCycle.State.STARTING);
             machine.getLifeCycle().transition(LifeCycle.State.RUNNING);

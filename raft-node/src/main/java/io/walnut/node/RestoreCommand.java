@@ -1,0 +1,110 @@
+package io.walnut.node;
+
+import io.walnut.cli.ExitCode;
+import io.walnut.cli.OutputOption;
+import io.walnut.node.backup.DamagedBackupException;
+import io.walnut.node.backup.Restore;
+import io.walnut.node.backup.RestorePoint;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.text.Printable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut restore}: builds the first member of a new cluster from backups. */
+@Command(
+        name = "restore",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Create a new cluster of any size from a backup.",
+            "DIR gets the data of the first member, and a configuration file for each member. The others start empty"
+                    + " and copy the data. If the command is interrupted, run it again."
+        })
+final class RestoreCommand implements Callable<Integer> {
+    private static final String UNFINISHED = "restoring";
+
+    @Mixin
+    RestorePoint point;
+
+    @Option(
+            names = "--dir",
+            required = true,
+            paramLabel = "DIR",
+            description = "New or empty data directory of the first member.")
+    Path directory;
+
+    @Mixin
+    NewCluster cluster;
+
+    @Mixin
+    OutputOption form;
+
+    @Spec
+    CommandSpec spec;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        directory = directory.toAbsolutePath().normalize();
+        NodeConfig first = cluster.first(directory);
+        requireEmpty();
+        long index;
+        try (Restore restore = point.open();
+                DataDirectory data = DataDirectory.open(directory)) {
+            index = build(restore, first, data);
+        } catch (StartException e) {
+            throw EmbeddedWalnut.failure(e);
+        } catch (DamagedBackupException e) {
+            spec.commandLine()
+                    .getErr()
+                    .println(Printable.of("walnut: " + e.getMessage()
+                            + "; nothing was restored. Find a good backup with 'walnut backup verify'"));
+            return ExitCode.DAMAGED;
+        }
+        cluster.print(
+                first,
+                form,
+                Map.of("index", index),
+                "It has everything up to index " + index + ". Restart the clients with:");
+        return ExitCode.OK;
+    }
+
+    /** A node finds the whole member or nothing, because the last step is a rename. */
+    private long build(Restore restore, NodeConfig first, DataDirectory data) throws IOException, InterruptedException {
+        requireEmpty(); // again, now that the directory is locked
+        Path scratch = directory.resolve(UNFINISHED);
+        DurableFiles.deleteTree(scratch);
+        try {
+            long index = restore.into(Node.options(first, DataDirectory.raftIn(scratch)), scratch);
+            cluster.writeFiles(first);
+            Files.move(DataDirectory.raftIn(scratch), data.raft(), StandardCopyOption.ATOMIC_MOVE);
+            DurableFiles.syncDirectory(directory);
+            return index;
+        } finally {
+            DurableFiles.deleteTree(scratch);
+        }
+    }
+
+    private void requireEmpty() throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return;
+        }
+        String allowed = "node\\.lock|lost\\+found"
+                + (Files.exists(directory.resolve("node.lock")) ? "|" + UNFINISHED + "|walnut-.+\\.yaml(\\.new)?" : "");
+        try (Stream<Path> files = Files.list(directory)) {
+            if (!files.allMatch(file -> file.getFileName().toString().matches(allowed))) {
+                throw new IOException(
+                        directory + " is not empty, and a restore overwrites nothing; name a new directory");
+            }
+        }
+    }
+}

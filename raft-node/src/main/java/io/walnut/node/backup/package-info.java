@@ -1,0 +1,13 @@
+/**
+ * Backups, restores and clones. All of this runs in the command line, not in a node. See docs/BACKUP.md.
+ *
+ * <pre>
+ *   node -- client port -- BackupRun -- Archive -- Location (directory or S3)
+ *                                          |
+ *                                       Restore -- RestoredMember
+ * </pre>
+ */
+@NullMarked
+package io.walnut.node.backup;
+
+import org.jspecify.annotations.NullMarked;

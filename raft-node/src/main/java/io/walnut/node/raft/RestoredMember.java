@@ -1,0 +1,82 @@
+package io.walnut.node.raft;
+
+import io.walnut.node.raft.log.EntryBytes;
+import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.vote.VoteStore;
+import io.walnut.wal.Batch;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalRecord;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
+import org.apache.ratis.server.storage.StorageImplUtils;
+import org.apache.ratis.util.SizeInBytes;
+
+/**
+ * Builds the directory of a new cluster's member from a snapshot and entries of another cluster. The result is like that of a
+ * {@link Promotion}. It must not be where a node can find it before {@link #finish} has returned. Not thread-safe.
+ */
+public final class RestoredMember implements AutoCloseable {
+    private final RaftOptions member;
+    private final Path group;
+    private final Wal wal;
+    private final LogsState state = new LogsState();
+
+    public RestoredMember(RaftOptions member) throws IOException {
+        this.member = member;
+        this.group = member.directory().resolve(member.groupId().toString());
+        this.wal = Wal.open(group.resolve("wal"), member.wal());
+    }
+
+    /** Begins with the snapshot in a directory. Its segments are linked, and their records are not read. */
+    public void load(Path snapshot) throws IOException {
+        SnapshotImage image = SnapshotImage.read(snapshot.resolve(SnapshotImage.FILE_NAME));
+        image.requireCoveredIn(snapshot);
+        state.load(image.state());
+        wal.adoptVerified(image.segments().stream().map(snapshot::resolve).toList(), image.index() + 1);
+    }
+
+    /** Returns the last entry so far, or -1. */
+    public long index() {
+        return wal.endLsn() - 1;
+    }
+
+    /** Returns whether this is the last entry so far. */
+    public boolean endsWith(WalRecord entry) throws IOException {
+        return wal.read(index()).payload().equals(entry.payload());
+    }
+
+    /** Appends and applies the next entry. */
+    public void add(WalRecord entry) throws IOException {
+        long lsn = wal.enqueue(Batch.of(entry.tag(), entry.payload().duplicate()));
+        EntryBytes.command(entry.payload()).ifPresent(command -> state.apply(lsn, command));
+    }
+
+    /** Adds the new members, a snapshot and the term. Durable on return. */
+    public void finish() throws IOException {
+        Promotion.appendMembers(wal, member);
+        long term = EntryTag.term(wal.tag(index()));
+        SnapshotStore snapshots = new SnapshotStore(group);
+        snapshots.open();
+        snapshots.take(TermIndex.valueOf(term, index()), wal.read(index()).payload(), state, wal);
+        try (RaftStorage storage = StorageImplUtils.newRaftStorage(
+                group.toFile(), SizeInBytes.ZERO, RaftStorage.StartupOption.FORMAT, null)) {
+            storage.initialize();
+            VoteStore.open(group, member.groupId(), member.nodeId(), storage.getMetadataFile(), true)
+                    .persist(RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf("")));
+        }
+        EmptyVoters.promotedAt(group, index());
+    }
+
+    @Override
+    public void close() throws IOException {
+        wal.close();
+    }
+}

@@ -1,0 +1,133 @@
+package io.walnut.node.raft.snapshot;
+
+import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.Checkpoint;
+import io.walnut.wal.Wal;
+import io.walnut.wal.tool.SegmentFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
+
+/**
+ * A snapshot on this member's disk.
+ *
+ * @param image without the state, which may be large and is read again when the member starts from it
+ */
+record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
+    static Snapshot of(Path directory, SnapshotImage image) {
+        List<FileInfo> files = Stream.concat(Stream.of(SnapshotImage.FILE_NAME), image.segments().stream())
+                .map(name -> new FileInfo(directory.resolve(name).toAbsolutePath(), null))
+                .toList();
+        SnapshotImage head = new SnapshotImage(
+                image.term(),
+                image.index(),
+                image.neededLsn(),
+                image.configuration(),
+                image.segments(),
+                ByteBuffer.allocate(0));
+        return new Snapshot(directory, head, new FileListSnapshotInfo(files, image.term(), image.index()));
+    }
+
+    /** Durably writes a snapshot into an empty directory, and returns its image without the state. */
+    static SnapshotImage write(Path directory, TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal)
+            throws IOException {
+        long floor = Math.min(at.getIndex(), state.neededLsn());
+        List<String> segments = new ArrayList<>();
+        for (Checkpoint.CheckpointSegment segment : checkpoint(wal, directory)) {
+            if (segment.baseLsn() <= at.getIndex() && segment.endLsn() > floor) {
+                segments.add(segment.path().getFileName().toString());
+            } else {
+                // The link would keep the disk space of a segment that is about to be trimmed.
+                Files.delete(segment.path());
+            }
+        }
+        SnapshotImage head = new SnapshotImage(
+                at.getTerm(), at.getIndex(), state.neededLsn(), configuration, segments, ByteBuffer.allocate(0));
+        SnapshotImage.write(directory.resolve(SnapshotImage.FILE_NAME), head, state);
+        DurableFiles.syncDirectory(directory);
+        return head;
+    }
+
+    /** A copy of a truncated segment ends where the next one begins, so its truncated entries must not hide a hole. */
+    private static List<Checkpoint.CheckpointSegment> checkpoint(Wal wal, Path directory) throws IOException {
+        List<Checkpoint.CheckpointSegment> segments = wal.checkpoint(directory).segments();
+        for (int i = 1; i < segments.size(); i++) {
+            Checkpoint.CheckpointSegment before = segments.get(i - 1);
+            long next = segments.get(i).baseLsn();
+            if (before.endLsn() < next && SegmentFile.range(before.path()).to() >= next) {
+                throw new IOException("the log lacks entry " + before.endLsn() + "; it must be repaired first");
+            }
+        }
+        return segments;
+    }
+
+    long index() {
+        return image.index();
+    }
+
+    /** Returns the lowest LSN that the snapshot needs. */
+    long floor() {
+        return Math.min(index(), image.neededLsn());
+    }
+
+    /** Reads the image with its state. */
+    SnapshotImage read() throws IOException {
+        return SnapshotImage.read(directory.resolve(SnapshotImage.FILE_NAME));
+    }
+
+    List<Path> segments() {
+        return image.segments().stream().map(directory::resolve).toList();
+    }
+
+    /**
+     * Links the files into an empty directory, together with the earlier segments that the WAL still has. A restore to an earlier
+     * point needs those.
+     */
+    HeldSnapshots.Held linkInto(Path target, Wal wal) throws IOException {
+        long first = SegmentFile.range(segments().getFirst()).from();
+        List<Path> links = new ArrayList<>();
+        links.add(link(SnapshotImage.FILE_NAME, target));
+        for (Checkpoint.CheckpointSegment segment : checkpoint(wal, target)) {
+            if (segment.baseLsn() < first) {
+                links.add(Files.move(
+                        segment.path(),
+                        target.resolve("earlier-" + segment.path().getFileName())));
+            } else {
+                Files.delete(segment.path());
+            }
+        }
+        for (String name : image.segments()) {
+            links.add(link(name, target));
+        }
+        List<SnapshotFile> files = new ArrayList<>();
+        for (Path link : links) {
+            files.add(SnapshotFile.of(link));
+        }
+        return new HeldSnapshots.Held(target, index(), Instant.now(), files);
+    }
+
+    private Path link(String name, Path target) throws IOException {
+        return link(directory.resolve(name), target.resolve(name));
+    }
+
+    /** Copies the file if the file system has no hard links, as the WAL does. */
+    static Path link(Path file, Path link) throws IOException {
+        try {
+            return Files.createLink(link, file);
+        } catch (UnsupportedOperationException | FileSystemException e) {
+            return Files.copy(file, link, StandardCopyOption.COPY_ATTRIBUTES);
+        }
+    }
+}

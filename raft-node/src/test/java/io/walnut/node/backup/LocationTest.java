@@ -1,0 +1,95 @@
+package io.walnut.node.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class LocationTest {
+    private static final byte[] BYTES = {1, 2, 3};
+
+    @ParameterizedTest
+    @ValueSource(strings = {"directory", "s3://bucket", "s3://bucket/some/prefix/"})
+    void objectsAreStoredReplacedListedAndDeleted(String text, @TempDir Path directory) throws IOException {
+        try (LocalS3 s3 = new LocalS3();
+                Location location = Location.of(text.replace("directory", directory + "/new"), s3.variables())) {
+            assertThat(location.list("f")).isEmpty();
+            for (String name : List.of("a", "b", "c", "d")) {
+                location.put("f", name, new byte[9]);
+            }
+            location.put("f", "a", BYTES);
+            location.put("f2", "e", BYTES);
+            location.delete("f", "b");
+            location.delete("f", "b");
+            assertThat(location.get("f", "a")).contains(BYTES);
+            assertThat(location.get("f", "b")).isEmpty();
+            assertThat(location.list("f")).containsExactlyInAnyOrder("a", "c", "d");
+        }
+    }
+
+    @Test
+    void passingFailuresAreRetriedAndRedirectsAreNotFollowed() throws IOException {
+        try (LocalS3 s3 = new LocalS3();
+                Location location = Location.of("s3://bucket", s3.variables())) {
+            s3.failures.addAll(List.of(503, 0));
+            location.put("f", "a", BYTES);
+            assertThat(location.get("f", "a")).contains(BYTES);
+            s3.failures.add(307);
+            assertThatThrownBy(() -> location.get("f", "a")).hasMessageContaining("answered 307");
+        }
+    }
+
+    @Test
+    void credentialsComeFromVariablesOrFiles(@TempDir Path directory) throws IOException {
+        try (LocalS3 s3 = new LocalS3()) {
+            Map<String, String> variables = s3.variables();
+            String secret = variables.remove("AWS_SECRET_ACCESS_KEY");
+            assertThatThrownBy(() -> Location.of("s3://bucket", variables))
+                    .hasMessageContaining("found no credentials");
+
+            variables.put("AWS_SECRET_ACCESS_KEY", "mistyped");
+            try (Location location = Location.of("s3://bucket", variables)) {
+                assertThatThrownBy(() -> location.list("f")).hasMessageContaining("403 SignatureDoesNotMatch");
+            }
+            variables.put(
+                    "AWS_SECRET_ACCESS_KEY_FILE",
+                    Files.writeString(directory.resolve("key"), secret + "\n").toString());
+            variables.put("AWS_SESSION_TOKEN", "token");
+            try (Location location = Location.of("s3://other", variables)) {
+                assertThatThrownBy(() -> location.get("f", "a")).hasMessageContaining("404 NoSuchBucket");
+            }
+        }
+    }
+
+    @Test
+    void aPruneWaitsForABackupUntilThatHasGivenUp(@TempDir Path directory) throws IOException {
+        Location location = new DirectoryLocation(directory);
+        AtomicLong minutes = new AtomicLong();
+        InstantSource clock = () -> Instant.ofEpochSecond(60 * minutes.get());
+        try (ArchiveLock backup = new ArchiveLock(location, ArchiveLock.CREATE, clock)) {
+            while (minutes.addAndGet(15) < 120) {
+                backup.keep();
+            }
+            assertThatThrownBy(() -> new ArchiveLock(location, ArchiveLock.PRUNE, clock))
+                    .hasMessageContaining("'backup create' is running");
+            minutes.addAndGet(60);
+            try (var _ = new ArchiveLock(location, ArchiveLock.PRUNE, clock)) {
+                assertThatThrownBy(backup::keep).hasMessageContaining("has expired");
+                assertThatThrownBy(() -> new ArchiveLock(location, ArchiveLock.CREATE, clock))
+                        .hasMessageContaining("'backup prune' is running");
+            }
+        }
+        assertThat(location.list("locks")).isEmpty();
+    }
+}
