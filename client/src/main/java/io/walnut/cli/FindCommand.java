@@ -23,7 +23,7 @@ import picocli.CommandLine.TypeConversionException;
         name = "find",
         mixinStandardHelpOptions = true,
         description = "Find the first record that was appended at a time or later.")
-final class FindCommand extends LogCommand.Verb implements PrintingCommand {
+public final class FindCommand extends LogCommand.Verb implements PrintingCommand {
     @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log.")
     String log;
 
@@ -49,7 +49,7 @@ final class FindCommand extends LogCommand.Verb implements PrintingCommand {
     }
 
     /** Parses a point in time as people write it. */
-    static final class WhenConverter implements ITypeConverter<Instant> {
+    public static final class WhenConverter implements ITypeConverter<Instant> {
         private static final List<Function<String, Instant>> FORMS = List.of(
                 text -> OffsetDateTime.parse(text).toInstant(),
                 text -> LocalDateTime.parse(text).atZone(ZoneId.systemDefault()).toInstant(),

@@ -1,7 +1,11 @@
 package io.walnut.node;
 
+import io.walnut.cli.Terminal;
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
+import io.walnut.node.backup.BackupCommand;
+import io.walnut.node.backup.CloneCommand;
+import io.walnut.node.backup.SnapshotCommand;
 import io.walnut.node.bench.ClusterBenchCommand;
 import io.walnut.node.certs.CertsCommand;
 import io.walnut.node.local.AotCacheCommand;
@@ -23,7 +27,9 @@ public final class Main {
 
     public static void main(String[] args) {
         AddressCache.shorten();
-        if (args.length > 0 && List.of("wal", "promote").contains(args[0]) && System.getenv(LOG_LEVEL) == null) {
+        if (args.length > 0
+                && List.of("wal", "promote", "restore", "cluster").contains(args[0])
+                && System.getenv(LOG_LEVEL) == null) {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");
         }
@@ -37,6 +43,10 @@ public final class Main {
         List<Object> verbs = new ArrayList<>(List.of(
                 new ServerCommand(),
                 new PromoteCommand(),
+                new BackupCommand(Terminal.system()),
+                new RestoreCommand(),
+                new SnapshotCommand(Terminal.system()),
+                new CloneCommand(Terminal.system(), Node::options),
                 new WalCommand(),
                 new CertsCommand(),
                 new UpCommand(),

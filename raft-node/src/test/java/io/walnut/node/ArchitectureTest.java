@@ -141,7 +141,7 @@ class ArchitectureTest {
             .belongToAnyOf(Main.class)
             .orShould()
             .onlyHaveDependentClassesThat()
-            .resideInAnyPackage("io.walnut.node.local..", "io.walnut.node.bench..");
+            .resideInAnyPackage("io.walnut.node.local..", "io.walnut.node.bench..", "io.walnut.node.backup..");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

@@ -277,7 +277,12 @@ public final class Wal implements AutoCloseable {
      *     log as it was
      */
     public void adopt(List<Path> segmentFiles, long newEndLsn) throws WalException {
-        engine.transfers.adopt(segmentFiles, newEndLsn);
+        engine.transfers.adopt(segmentFiles, newEndLsn, true);
+    }
+
+    /** Like {@link #adopt}, but reads only headers and trailers. A damaged record is found when it is read. */
+    public void adoptVerified(List<Path> segmentFiles, long newEndLsn) throws WalException {
+        engine.transfers.adopt(segmentFiles, newEndLsn, false);
     }
 
     /**

@@ -217,6 +217,11 @@ final class PlantedBugs {
                         suite("raft-node", "io.walnut.node.raft.vote.DurableFilesTest")),
                 bug("full-disk-acknowledged", DISK_FULL, raftLog),
                 bug("async-flush", SYNC_ERROR, raftLog),
+                bug(
+                        "snapshot-received-unverified",
+                        SNAPSHOT_INSTALL,
+                        suite("raft-node", "io.walnut.node.raft.snapshot.SnapshotTransferTest")),
+                bug("prune-what-backups-need", suite("raft-node", "io.walnut.node.BackupTest")),
                 bug("deposed-leader-heard", PAUSE, raftLog),
                 bug("read-shares-an-old-round", PAUSE, deposed),
                 bug("read-confirmed-by-old-answers", PARTITION_LEADER, deposed),

@@ -3,11 +3,13 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.transport.FollowerNote;
 import io.walnut.node.raft.transport.OtherClusters;
+import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.EmptyVoters;
@@ -97,7 +99,10 @@ final class GroupStart {
             RaftGroupNode node =
                     new RaftGroupNode(options, server, division, stateMachine, applied, timer, watchdog, room);
             votes.watch(division, directory);
-            every(timer, SECOND, node.snapshotTimer()::check);
+            every(timer, SECOND, () -> {
+                node.snapshots().sweep();
+                node.snapshotTimer().check();
+            });
             every(timer, SECOND, node::checkAlive);
             every(timer, SECOND, stateMachine::measureWal);
 
@@ -119,6 +124,8 @@ final class GroupStart {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
+        SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
+        interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
         interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
         interceptors.add(FollowerNote.from(() -> new FollowerNote(room.problem().isPresent(), LogIndex.VERSION)));
         int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();

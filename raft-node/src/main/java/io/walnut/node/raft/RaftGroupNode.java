@@ -289,6 +289,10 @@ public final class RaftGroupNode implements AutoCloseable {
         return snapshots.take();
     }
 
+    public GroupSnapshots snapshots() {
+        return snapshots;
+    }
+
     /** Takes a snapshot and frees all space that is no longer needed. */
     void makeRoom() throws IOException {
         snapshots.makeRoom();

@@ -34,7 +34,6 @@ import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
-import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -243,7 +242,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     }
 
     @Override
-    public StateMachineStorage getStateMachineStorage() {
+    public SnapshotStore getStateMachineStorage() {
         return snapshots;
     }
 
@@ -325,7 +324,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
                 .orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
     }
 
-    private Wal wal() {
+    Wal wal() {
         return Objects.requireNonNull(wal, "not initialized");
     }
 }

@@ -18,18 +18,18 @@ final class AdoptedSegments {
     private AdoptedSegments() {}
 
     /** Opens a file that was linked in. Durable on return, except for its final name. */
-    static Segment open(Storage storage, long id, Path path)
+    static Segment open(Storage storage, long id, Path path, boolean readFrames)
             throws IOException, InvalidBytesException, NewerVersionException {
         StorageFile file = storage.open(Segment.name(id) + FileNames.ADOPTED, true);
         try {
-            return open(id, path, file);
+            return open(id, path, file, readFrames);
         } catch (IOException | InvalidBytesException | NewerVersionException | RuntimeException e) {
             file.close();
             throw e;
         }
     }
 
-    private static Segment open(long id, Path path, StorageFile file)
+    private static Segment open(long id, Path path, StorageFile file, boolean readFrames)
             throws IOException, InvalidBytesException, NewerVersionException {
         long length = file.length();
         SegmentTrailer.Footer footer = SegmentTrailer.check(SealedSegments.trailer(file, length));
@@ -39,7 +39,9 @@ final class AdoptedSegments {
         }
         Segment segment = Segment.sealed(id, footer, file, length);
         try {
-            SealedSegments.verify(segment);
+            if (readFrames) {
+                SealedSegments.verify(segment);
+            }
             file.sync(); // the program that wrote the file may not have synced it
             file.endDurableWrites(); // many files are open until all have their names
         } catch (IOException | InvalidBytesException | RuntimeException e) {

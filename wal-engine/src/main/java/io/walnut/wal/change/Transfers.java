@@ -94,14 +94,14 @@ public final class Transfers {
     // ---- in
 
     /** {@link Wal#adopt}. */
-    public void adopt(List<Path> segmentFiles, long newEndLsn) throws WalException {
+    public void adopt(List<Path> segmentFiles, long newEndLsn, boolean readFrames) throws WalException {
         List<Path> paths = List.copyOf(segmentFiles);
         paths.forEach(Transfers::requireFile);
         changes.run("an adoption", () -> {
             var adopted = new ArrayList<Segment>();
             var names = new ArrayList<String>();
             try {
-                linkIn(paths, newEndLsn, names, adopted);
+                linkIn(paths, newEndLsn, readFrames, names, adopted);
                 var kept = new ArrayList<Segment>(adopted);
                 var dropped = new ArrayList<Segment>(state.segments.all());
                 while (kept.getLast().baseLsn() >= newEndLsn) {
@@ -122,7 +122,8 @@ public final class Transfers {
         });
     }
 
-    private void linkIn(List<Path> segmentFiles, long newEndLsn, List<String> names, List<Segment> adopted)
+    private void linkIn(
+            List<Path> segmentFiles, long newEndLsn, boolean readFrames, List<String> names, List<Segment> adopted)
             throws IOException {
         try {
             for (Path path : segmentFiles) {
@@ -130,7 +131,7 @@ public final class Transfers {
                 String temporary = Segment.name(id) + FileNames.ADOPTED;
                 state.storage.linkIn(path, temporary);
                 names.add(temporary);
-                adopted.add(AdoptedSegments.open(state.storage, id, path));
+                adopted.add(AdoptedSegments.open(state.storage, id, path, readFrames));
             }
             AdoptedSegments.checkAdopted(adopted, newEndLsn);
             for (int i = 0; i < adopted.size(); i++) {

@@ -2,22 +2,12 @@ package io.walnut.node.raft.transport;
 
 import io.walnut.node.door.Warnings;
 import io.walnut.node.raft.log.WalRaftLog;
-import io.walnut.node.raft.snapshot.SnapshotSend;
-import io.walnut.node.raft.transport.wire.Lane;
-import io.walnut.node.raft.transport.wire.PeerLink;
-import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
-import java.util.UUID;
 import java.util.concurrent.ExecutionException;
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
-import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -65,7 +55,7 @@ final class DiskReader {
         try {
             SnapshotInfo snapshot = appender.shouldInstallSnapshot();
             if (snapshot != null) {
-                return install(snapshot);
+                return new SnapshotInstallation(appender, snapshot).run();
             }
             TermIndex previous = known != null ? known : appender.getPrevious(first);
             if (previous == null && first > RaftLog.LEAST_VALID_LOG_INDEX) {
@@ -116,58 +106,5 @@ final class DiskReader {
             warnings.warn("node=" + appender.getServer().getId() + ": " + what + "; retrying: "
                     + Objects.requireNonNullElse(failure.getCause(), failure).getMessage());
         }
-    }
-
-    /** One part is in flight at a time: a follower of Ratis that gets a part after a failed one no longer stands for election. */
-    private @Nullable Next install(SnapshotInfo snapshot) throws IOException, ExecutionException, InterruptedException {
-        if (appender.log != null) {
-            appender.log.catchingUp().began(appender.getFollowerId(), snapshot.getIndex());
-        }
-        Iterator<InstallSnapshotRequestProto> parts = parts(snapshot).iterator();
-        InstallSnapshotRequestProto part = parts.next();
-        while (part != null && appender.isRunning()) {
-            if (appender.log != null) {
-                appender.log.catchingUp().sending(appender.getFollowerId());
-            }
-            var answer =
-                    appender.transport.call(appender.getFollowerId(), Lane.DATA, part, InstallSnapshotReplyProto.class);
-            part = parts.hasNext() ? parts.next() : null;
-            InstallSnapshotReplyProto reply;
-            try {
-                reply = answer.get(); // the link limits the time
-            } catch (ExecutionException e) {
-                if (part != null || e.getCause() instanceof PeerLink.RefusedException) {
-                    throw e;
-                }
-                return new Unanswered(snapshot.getTermIndex());
-            }
-            appender.getFollower().updateLastRpcResponseTime();
-            switch (reply.getResult()) {
-                case SUCCESS -> {}
-                case ALREADY_INSTALLED -> part = null;
-                default -> {
-                    appender.onFollowerTerm(reply.getTerm());
-                    return null;
-                }
-            }
-        }
-        appender.getFollower().setAttemptedToInstallSnapshot();
-        appender.getServer().getRaftServerMetrics().onSnapshotInstalled();
-        return part == null ? new Installed(snapshot.getTermIndex()) : null;
-    }
-
-    private Iterable<InstallSnapshotRequestProto> parts(SnapshotInfo snapshot) throws IOException {
-        RaftServer.Division leader = appender.getServer();
-        File directory = Objects.requireNonNullElse(
-                leader.getStateMachine().getStateMachineStorage().getSnapshotDir(),
-                leader.getRaftStorage().getStorageDir().getStateMachineDir());
-        return new SnapshotSend(
-                snapshot,
-                directory.toPath(),
-                UUID.randomUUID().toString(),
-                RaftServerConfigKeys.Log.Appender.snapshotChunkSizeMax(
-                                leader.getRaftServer().getProperties())
-                        .getSizeInt(),
-                SnapshotSend.envelope(leader, appender.term, appender.getFollowerId()));
     }
 }

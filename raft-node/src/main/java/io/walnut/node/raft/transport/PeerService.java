@@ -48,7 +48,8 @@ final class PeerService implements PeerCall.Handler {
                 case AppendEntriesRequestProto entries -> append(entries);
                 case RequestVoteRequestProto vote -> CompletableFuture.completedFuture(server.requestVote(vote));
                 case InstallSnapshotRequestProto part ->
-                    CompletableFuture.completedFuture(server.installSnapshot(part));
+                    CompletableFuture.completedFuture(
+                            SnapshotInstallation.receive(division(part.getServerRequest()), part));
                 case StartLeaderElectionRequestProto start ->
                     CompletableFuture.completedFuture(server.startLeaderElection(start));
                 case ReadIndexRequestProto read ->
