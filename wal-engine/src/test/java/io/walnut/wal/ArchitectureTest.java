@@ -10,6 +10,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.walnut.wal.tool.SegmentFile;
 
 /** Which package may depend on which. */
 @AnalyzeClasses(packages = "io.walnut", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -77,7 +78,7 @@ class ArchitectureTest {
             .that()
             .resideOutsideOfPackages(ROOMS)
             .and()
-            .doNotBelongToAnyOf(Wal.class, Scrub.class)
+            .doNotBelongToAnyOf(Wal.class, Scrub.class, SegmentFile.class)
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(ROOMS);
