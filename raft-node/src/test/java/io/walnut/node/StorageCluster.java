@@ -1,0 +1,109 @@
+package io.walnut.node;
+
+import io.walnut.cli.Terminal;
+import io.walnut.cli.storage.ClusterHash;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.node.raft.GroupDirectories;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import picocli.CommandLine;
+
+/** Three nodes in this process with small segments, whose files a test can damage. */
+final class StorageCluster implements AutoCloseable {
+    final Members members = new Members(3);
+    final Walnut walnut = Walnut.builder()
+            .endpoints(members.endpoints())
+            .deadline(Duration.ofSeconds(60))
+            .build();
+    private final Path directory;
+    private final Map<Integer, Node> running = new HashMap<>();
+
+    record Ran(int exitCode, String output) {}
+
+    StorageCluster(Path directory) throws Exception {
+        this.directory = directory;
+        start(1, 2, 3);
+        awaitReady();
+    }
+
+    void start(int... nodes) throws Exception {
+        for (int n : nodes) {
+            running.put(
+                    n,
+                    Node.start(
+                            members.config(n, "test", directory.resolve("n" + n)),
+                            options -> options.withMaxEntryBytes(128 << 10).withSegmentBytes(256 << 10),
+                            failure -> {
+                                throw new AssertionError(failure);
+                            }));
+        }
+    }
+
+    void stop(int... nodes) {
+        IntStream.of(nodes).mapToObj(running::remove).toList().parallelStream().forEach(Node::close);
+    }
+
+    void awaitReady() throws InterruptedException {
+        Members.await(
+                "all are ready",
+                () -> running.values().stream().allMatch(node -> node.health().ready()));
+    }
+
+    /** Returns the hashes once every member has answered, which it cannot during an election or with a damaged record. */
+    ClusterHash hash() throws InterruptedException {
+        AtomicReference<ClusterHash> last = new AtomicReference<>();
+        Members.await("all members have a hash", () -> {
+            ClusterHash hash = ClusterHash.of(walnut);
+            last.set(hash);
+            return hash.members().stream().allMatch(member -> member.failure() == null);
+        });
+        return Objects.requireNonNull(last.get());
+    }
+
+    Path group(int n) throws IOException {
+        Path raft = directory.resolve("n" + n).resolve("raft");
+        return raft.resolve(GroupDirectories.in(raft).getFirst().toString());
+    }
+
+    /** Appends a record that begins with {@code <log:number>}. */
+    void append(String log, int number, int bytes) {
+        walnut.append(
+                log, Record.of(("<" + log + ":" + number + ">" + "x".repeat(bytes)).getBytes(StandardCharsets.UTF_8)));
+    }
+
+    Ran run(Function<Terminal, Object> verb, String... arguments) {
+        var out = new ByteArrayOutputStream();
+        Terminal terminal = new Terminal(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(out, true, StandardCharsets.UTF_8),
+                false,
+                Terminal.system().connect(),
+                null,
+                false);
+        int code = new CommandLine(verb.apply(terminal))
+                .setCaseInsensitiveEnumValuesAllowed(true)
+                .execute(Stream.concat(Stream.of("--endpoints", members.endpoints()), Stream.of(arguments))
+                        .toArray(String[]::new));
+        return new Ran(code, out.toString(StandardCharsets.UTF_8));
+    }
+
+    @Override
+    public void close() {
+        walnut.close();
+        stop(running.keySet().stream().mapToInt(n -> n).toArray());
+    }
+}
