@@ -3,6 +3,7 @@ package io.walnut.node;
 import io.walnut.cli.Terminal;
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
+import io.walnut.cli.storage.HashCommand;
 import io.walnut.node.backup.BackupCommand;
 import io.walnut.node.backup.CloneCommand;
 import io.walnut.node.backup.SnapshotCommand;
@@ -49,6 +50,7 @@ public final class Main {
                 new CloneCommand(Terminal.system(), Node::options),
                 new WalCommand(),
                 new CertsCommand(),
+                new HashCommand(Terminal.system()),
                 new UpCommand(),
                 new DownCommand(),
                 new DemoCommand(),

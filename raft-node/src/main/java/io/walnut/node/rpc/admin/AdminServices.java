@@ -13,7 +13,7 @@ public final class AdminServices {
     private AdminServices() {}
 
     public static List<BindableService> of(RaftGroupNode group, NodeConfig config, Errors errors) {
-        return List.of(new SnapshotService(group, config, errors));
+        return List.of(new SnapshotService(group, config, errors), new HashService(group, errors));
     }
 
     /** Ends a unary call with the result of the handler, or with its failure. */
