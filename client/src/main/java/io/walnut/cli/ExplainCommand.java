@@ -3,6 +3,7 @@ package io.walnut.cli;
 import io.walnut.cli.explain.Answer;
 import io.walnut.cli.explain.ClusterView;
 import io.walnut.cli.explain.MemberSurvey;
+import io.walnut.cli.explain.Plans;
 import io.walnut.cli.explain.Questions;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description = "Answer a question about the cluster from the status of its members.")
-final class ExplainCommand implements Runnable {
+public final class ExplainCommand implements Runnable {
     private static final Duration BETWEEN_VIEWS = Duration.ofSeconds(1);
 
     @Spec
@@ -38,7 +39,8 @@ final class ExplainCommand implements Runnable {
                 .addSubcommand(new WhyNotLeader(terminal))
                 .addSubcommand(new WhyLagging(terminal))
                 .addSubcommand(new CanStop(terminal))
-                .addSubcommand(new Disk(terminal));
+                .addSubcommand(new Disk(terminal))
+                .addSubcommand(new RecoveryPlan(terminal));
     }
 
     @Override
@@ -46,7 +48,8 @@ final class ExplainCommand implements Runnable {
         throw UsageErrors.verbMissing(spec);
     }
 
-    abstract static class Question implements Callable<Integer>, PrintingCommand {
+    /** A command that asks all members for their status, and prints an answer. */
+    public abstract static class Question implements Callable<Integer>, PrintingCommand {
         private final Terminal terminal;
 
         @Mixin
@@ -58,11 +61,11 @@ final class ExplainCommand implements Runnable {
         /** The output as JSON. */
         final Map<String, Object> fields = new TreeMap<>();
 
-        Question(Terminal terminal) {
+        protected Question(Terminal terminal) {
             this.terminal = terminal;
         }
 
-        abstract Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception;
+        protected abstract Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception;
 
         @Override
         public Integer call() throws Exception {
@@ -118,7 +121,7 @@ final class ExplainCommand implements Runnable {
         }
 
         @Override
-        Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+        protected Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
             if (node.isEmpty()) {
                 return Questions.whyNoLeader(first);
             }
@@ -143,7 +146,7 @@ final class ExplainCommand implements Runnable {
         }
 
         @Override
-        Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+        protected Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
             requireMembers(first, nodes);
             return Questions.whyLagging(first, later.call(), nodes.isEmpty() ? first.ids() : nodes);
         }
@@ -162,7 +165,7 @@ final class ExplainCommand implements Runnable {
         }
 
         @Override
-        Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+        protected Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
             requireMembers(first, nodes);
             return Questions.canStop(first, later.call(), nodes);
         }
@@ -182,7 +185,7 @@ final class ExplainCommand implements Runnable {
         }
 
         @Override
-        Answer answer(ClusterView first, Callable<ClusterView> later) {
+        protected Answer answer(ClusterView first, Callable<ClusterView> later) {
             Map<String, Object> disks = new TreeMap<>();
             first.answers()
                     .forEach((id, member) -> member.disk()
@@ -199,6 +202,24 @@ final class ExplainCommand implements Runnable {
                                             disk.oldestLog())))));
             fields.put("disks", disks);
             return Questions.disk(first);
+        }
+    }
+
+    @Command(
+            name = "recovery-plan",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Say what the cluster will do next, and what it waits for.",
+                "Exit code 0: there is nothing to recover; 8: there is."
+            })
+    static final class RecoveryPlan extends Question {
+        RecoveryPlan(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        protected Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
+            return Plans.recovery(first, later.call());
         }
     }
 }

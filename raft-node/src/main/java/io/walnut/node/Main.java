@@ -3,6 +3,7 @@ package io.walnut.node;
 import io.walnut.cli.Terminal;
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
+import io.walnut.cli.alarm.AlarmCommand;
 import io.walnut.cli.storage.HashCommand;
 import io.walnut.node.backup.BackupCommand;
 import io.walnut.node.backup.CloneCommand;
@@ -48,6 +49,8 @@ public final class Main {
                 new RestoreCommand(),
                 new SnapshotCommand(Terminal.system()),
                 new CloneCommand(Terminal.system(), Node::options),
+                new UpgradeCommand(),
+                AlarmCommand.withVerbs(Terminal.system()),
                 new WalCommand(),
                 new CertsCommand(),
                 new HashCommand(Terminal.system()),

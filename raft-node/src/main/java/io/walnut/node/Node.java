@@ -9,6 +9,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RaftStatus;
+import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
@@ -237,6 +238,14 @@ public final class Node implements AutoCloseable {
     }
 
     private void registerGauges() {
+        for (Alarm.Kind kind : Alarm.Kind.values()) {
+            metrics.gauge(
+                    "walnut_alarms_" + kind.toString().replace('-', '_'),
+                    () -> group.alarms().board().active().stream()
+                            .filter(alarm -> alarm.kind() == kind)
+                            .count());
+        }
+        metrics.gauge("walnut_paused_seconds", () -> group.alarms().pauses().millis() / 1e3);
         metrics.gauge("walnut_has_leader", () -> group.leader().isPresent() ? 1 : 0);
         metrics.gauge("walnut_is_leader", () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
         metrics.gauge("walnut_raft_term", () -> group.status().term());
@@ -254,7 +263,11 @@ public final class Node implements AutoCloseable {
 
     /** Returns the current health of this node. Never waits for the disk. */
     public Health health() {
-        return health(group.status(), stopping.get(), group.isReadyLeader());
+        return health(group.status(), stopping.get(), group.isReadyLeader())
+                .withAlarms(group.alarms().board().active().stream()
+                        .map(alarm -> alarm.node() + " " + alarm.kind() + ": "
+                                + alarm.kind().advice())
+                        .toList());
     }
 
     /** A node with a hanging disk is live, because a restart does not help, and the node can still serve reads from memory. */

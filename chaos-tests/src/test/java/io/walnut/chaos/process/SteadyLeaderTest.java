@@ -41,7 +41,7 @@ class SteadyLeaderTest {
     private static final Duration SLOW_FOR = Duration.ofSeconds(2);
     private static final int PAUSES_PER_SLOW_DISK = 8;
 
-    /** Far below the 250 ms from which a leader counts its disk as slow and hands over on purpose. */
+    /** Below the 40 ms for 3 s from which a leader counts its disk as slow and hands over on purpose. */
     private static final Duration SYNC_DELAY = Duration.ofMillis(30);
 
     private final long seed = Long.getLong("walnut.seed", System.nanoTime());

@@ -36,8 +36,19 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
                 .toList();
     }
 
+    /** The members without the learners, according to the leader if there is one. */
+    List<String> voters() {
+        List<String> voters = new ArrayList<>(ids());
+        leader().map(Stream::of)
+                .orElseGet(answers.values()::stream)
+                .flatMap(answer -> answer.members().stream())
+                .filter(member -> member.role().equals("learner"))
+                .forEach(member -> voters.remove(member.id()));
+        return voters;
+    }
+
     int majority() {
-        return ids().size() / 2 + 1;
+        return voters().size() / 2 + 1;
     }
 
     /** Returns the leader, unless a member knows a later term: a deposed leader may not have noticed yet. */

@@ -111,13 +111,13 @@ public final class Questions {
                 reasons);
     }
 
-    private static List<String> obstacles(ClusterView before, ClusterView now, String id) {
+    static List<String> obstacles(ClusterView before, ClusterView now, String id) {
         List<String> obstacles = now.troubles(id);
         lag(before, now, id).ifPresent(obstacles::add);
         return obstacles;
     }
 
-    private static Optional<String> lag(ClusterView before, ClusterView now, String id) {
+    static Optional<String> lag(ClusterView before, ClusterView now, String id) {
         ClusterStatus member = now.answers().get(id);
         if (member == null || member.appliedIndex() >= before.committed()) {
             return Optional.empty();

@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * The HTTP port of a node, which serves health probes and metrics. A connection carries one request, which runs in a virtual thread,
@@ -141,9 +142,14 @@ public final class HttpPort implements AutoCloseable {
             for (var probe : PROBES.entrySet()) {
                 if (path.startsWith(probe.getKey())) {
                     Health now = health.get();
+                    String alarms = path.contains("?verbose")
+                            ? now.alarms().stream()
+                                    .map(line -> "\nalarm " + line)
+                                    .collect(Collectors.joining())
+                            : "";
                     return probe.getValue().test(now)
-                            ? text(HttpResponseStatus.OK, "ok")
-                            : text(HttpResponseStatus.SERVICE_UNAVAILABLE, now.reason());
+                            ? text(HttpResponseStatus.OK, "ok" + alarms)
+                            : text(HttpResponseStatus.SERVICE_UNAVAILABLE, now.reason() + alarms);
                 }
             }
             if (!path.startsWith("/metrics")) {

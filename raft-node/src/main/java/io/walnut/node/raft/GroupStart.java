@@ -64,9 +64,10 @@ final class GroupStart {
         Path directory = options.directory().resolve(options.groupId().toString());
         RaftMeta.prepare(directory, options.groupId(), options.nodeId());
         AppliedSignal applied = new AppliedSignal();
+        AlarmWatch alarms = new AlarmWatch(options.nodeId(), options.walObserver());
         Watchdog watchdog = new Watchdog(options.nodeId(), onFailure);
-        WalnutStateMachine stateMachine =
-                new WalnutStateMachine(state, directory, options.wal(), applied, watchdog::fail);
+        WalnutStateMachine stateMachine = new WalnutStateMachine(
+                state, directory, options.wal().withObserver(alarms.syncs), applied, watchdog::fail);
         EmptyVoters votes = new EmptyVoters();
         DiskRoom room = new DiskRoom(
                 options.nodeId(),
@@ -78,7 +79,8 @@ final class GroupStart {
                 .setServerId(RaftPeerId.valueOf(options.nodeId()))
                 .setGroup(group(options, groupId))
                 .setProperties(RaftKeys.of(options))
-                .setParameters(transport(options, stateMachine, votes, room).parameters())
+                .setParameters(
+                        transport(options, stateMachine, alarms, votes, room).parameters())
                 .setStateMachine(stateMachine)
                 .setOption(RaftStorage.StartupOption.RECOVER)
                 .build();
@@ -97,7 +99,7 @@ final class GroupStart {
                         + division.getRaftLog().getClass().getName() + ", not on our log");
             }
             RaftGroupNode node =
-                    new RaftGroupNode(options, server, division, stateMachine, applied, timer, watchdog, room);
+                    new RaftGroupNode(options, server, division, stateMachine, applied, timer, alarms, watchdog, room);
             votes.watch(division, directory);
             every(timer, SECOND, () -> {
                 node.snapshots().sweep();
@@ -107,7 +109,10 @@ final class GroupStart {
             every(timer, SECOND, stateMachine::measureWal);
 
             lessOftenWhenIdle(timer, DiskRoom.LOOK_EVERY, node.watch(), room::look);
-            lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), node.watch()::look);
+            lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), () -> {
+                node.watch().look();
+                alarms.look(node);
+            });
 
             every(timer, SECOND, () -> standAgainAfterVoteFailure(division));
             return node;
@@ -120,14 +125,16 @@ final class GroupStart {
     }
 
     private static WalnutRpc.Setup transport(
-            RaftOptions options, WalnutStateMachine stateMachine, EmptyVoters votes, DiskRoom room) {
+            RaftOptions options, WalnutStateMachine stateMachine, AlarmWatch alarms, EmptyVoters votes, DiskRoom room) {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
         interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
-        interceptors.add(FollowerNote.from(() -> new FollowerNote(room.problem().isPresent(), LogIndex.VERSION)));
+        interceptors.add(FollowerNote.from(
+                () -> new FollowerNote(room.problem().isPresent(), LogIndex.VERSION, alarms.vitals())));
+        interceptors.add(alarms.receiver());
         int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();
         return new WalnutRpc.Setup(
                 options.bindHost().isEmpty()

@@ -57,6 +57,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final Watchdog watchdog;
     private final DiskRoom room;
     private final MemberWatch watch;
+    private final AlarmWatch alarms;
 
     private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -70,6 +71,7 @@ public final class RaftGroupNode implements AutoCloseable {
             WalnutStateMachine stateMachine,
             AppliedSignal applied,
             ScheduledExecutorService timer,
+            AlarmWatch alarms,
             Watchdog watchdog,
             DiskRoom room) {
         this.options = options;
@@ -78,6 +80,7 @@ public final class RaftGroupNode implements AutoCloseable {
         this.stateMachine = stateMachine;
         this.applied = applied;
         this.timer = timer;
+        this.alarms = alarms;
         this.watchdog = watchdog;
         this.room = room;
         this.requests = new GroupRequests(options, division, applied, () -> watchdog.hasFailed() || closed.get());
@@ -232,6 +235,10 @@ public final class RaftGroupNode implements AutoCloseable {
     /** Why there is no space for further records on this member's disk, and what to do; empty if there is. */
     public Optional<String> storageFull() {
         return room.problem();
+    }
+
+    public AlarmWatch alarms() {
+        return alarms;
     }
 
     /** See {@link FollowerNote#heardBy}. Empty unless this member leads. */

@@ -69,6 +69,12 @@ public final class SystemCallFault extends NamedFault {
         return new SystemCallFault("slow-disk-one", FaultClass.SLOW_DISK, Victims.ONE, DISK, injection, true);
     }
 
+    /** Like {@link #slowDisk}, at the leader. */
+    public static Fault slowLeader(Duration delay) {
+        String injection = "delay_enter=" + TimeUnit.MICROSECONDS.convert(delay);
+        return new SystemCallFault("slow-disk-leader", FaultClass.SLOW_DISK, Victims.LEADER, DISK, injection, true);
+    }
+
     public static List<Fault> all() {
         return List.of(
                 // Only the first call of each thread fails, so that the next one succeeds.

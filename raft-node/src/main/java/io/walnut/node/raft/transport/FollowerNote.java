@@ -1,7 +1,10 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.raft.health.AlarmRules;
+import io.walnut.node.raft.health.Vitals;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -12,15 +15,20 @@ import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a follower says of itself in each answer to a heartbeat, in field numbers that Ratis does not use.
  *
  * @param stateVersion the newest version of the replicated state that it supports
+ * @param vitals null from older versions
  */
-public record FollowerNote(boolean storageFull, int stateVersion) {
+public record FollowerNote(
+        boolean storageFull, int stateVersion, @Nullable Vitals vitals) {
     private static final int STORAGE_FULL = 7421;
     private static final int STATE_VERSION = 7422;
+    /** Repeated: the components of {@link Vitals} in their order. */
+    private static final int VITALS = 7423;
 
     /** Returns an interceptor that adds the current note to this member's answers. */
     public static PeerCall.Interceptor from(Supplier<FollowerNote> self) {
@@ -46,17 +54,54 @@ public record FollowerNote(boolean storageFull, int stateVersion) {
         return notes;
     }
 
-    private AppendEntriesReplyProto addTo(AppendEntriesReplyProto reply) {
-        return reply.toBuilder()
-                .setUnknownFields(UnknownFieldSet.newBuilder()
-                        .mergeVarintField(STORAGE_FULL, storageFull ? 1 : 0)
-                        .mergeVarintField(STATE_VERSION, stateVersion)
-                        .build())
-                .build();
+    /** Returns all followers of a leader, whether they answer or not. */
+    public static List<AlarmRules.Reading> readings(RaftServer.Division division) {
+        List<AlarmRules.Reading> readings = new ArrayList<>();
+        LeaderState leader = LeaderSeam.ready(division);
+        for (LogAppender appender : leader == null ? List.<LogAppender>of() : LeaderSeam.appenders(leader)) {
+            Heartbeats follower = ((FollowerAppender) appender).heartbeats;
+            FollowerNote note = follower.isFailing() ? null : follower.note();
+            readings.add(new AlarmRules.Reading(
+                    appender.getFollowerId().toString(),
+                    division.getRaftConf().getPeer(appender.getFollowerId()) != null,
+                    note != null,
+                    appender.getFollower().getMatchIndex(),
+                    note == null ? null : note.vitals));
+        }
+        return readings;
     }
 
-    static FollowerNote of(AppendEntriesReplyProto reply) {
-        return new FollowerNote(field(reply, STORAGE_FULL) != 0, field(reply, STATE_VERSION));
+    private AppendEntriesReplyProto addTo(AppendEntriesReplyProto reply) {
+        var fields = UnknownFieldSet.newBuilder()
+                .mergeVarintField(STORAGE_FULL, storageFull ? 1 : 0)
+                .mergeVarintField(STATE_VERSION, stateVersion);
+        if (vitals != null) {
+            fields.addField(
+                    VITALS,
+                    UnknownFieldSet.Field.newBuilder()
+                            .addVarint(vitals.troubles())
+                            .addVarint(vitals.syncMicros())
+                            .addVarint(vitals.slowSyncs() ? 1 : 0)
+                            .addVarint(vitals.clockMs())
+                            .addVarint(vitals.alarmsHash())
+                            .build());
+        }
+        return reply.toBuilder().setUnknownFields(fields.build()).build();
+    }
+
+    /** The times are those of the leader's clock. */
+    static FollowerNote of(AppendEntriesReplyProto reply, long askedMs, long answeredMs) {
+        List<Long> parts = reply.getUnknownFields().getField(VITALS).getVarintList();
+        Vitals vitals = parts.size() < 5
+                ? null
+                : new Vitals(
+                                parts.get(0).intValue(),
+                                parts.get(1),
+                                parts.get(2) != 0,
+                                parts.get(3),
+                                parts.get(4).intValue())
+                        .heardBetween(askedMs, answeredMs);
+        return new FollowerNote(field(reply, STORAGE_FULL) != 0, field(reply, STATE_VERSION), vitals);
     }
 
     private static int field(AppendEntriesReplyProto reply, int number) {

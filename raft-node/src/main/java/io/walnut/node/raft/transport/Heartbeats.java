@@ -28,7 +28,9 @@ final class Heartbeats {
     private long answered;
     private volatile long confirmed;
     private volatile boolean failing;
-    private volatile @Nullable AppendEntriesReplyProto lastReply;
+    private volatile @Nullable Heard last;
+
+    private record Heard(AppendEntriesReplyProto reply, long askedMs, long answeredMs) {}
 
     Heartbeats(FollowerAppender appender) {
         this.appender = appender;
@@ -64,8 +66,8 @@ final class Heartbeats {
     /** Null before the first answer. Thread-safe. */
     @Nullable
     FollowerNote note() {
-        AppendEntriesReplyProto reply = lastReply;
-        return reply == null ? null : FollowerNote.of(reply);
+        Heard heard = last;
+        return heard == null ? null : FollowerNote.of(heard.reply, heard.askedMs, heard.answeredMs);
     }
 
     private void sendIfWanted() {
@@ -86,6 +88,7 @@ final class Heartbeats {
             return;
         }
         long count = ++sent;
+        long askedMs = System.currentTimeMillis();
         appender.getFollower().updateLastRpcSendTime(true);
         var _ = appender.transport
                 .call(appender.getFollowerId(), Lane.CONTROL, request, AppendEntriesReplyProto.class)
@@ -95,6 +98,7 @@ final class Heartbeats {
                     }
                     if (reply != null) {
                         answered = Math.max(answered, count);
+                        last = new Heard(reply, askedMs, System.currentTimeMillis());
                         handle(reply, number, matched);
                         sendIfWanted();
                     }
@@ -124,7 +128,7 @@ final class Heartbeats {
 
     private void handle(AppendEntriesReplyProto reply, long number, @Nullable TermIndex matched) {
         appender.getFollower().updateLastRpcResponseTime();
-        lastReply = reply;
+
         switch (reply.getResult()) {
             case SUCCESS -> {
                 if (number > confirmed) {

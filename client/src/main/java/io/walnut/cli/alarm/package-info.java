@@ -1,0 +1,5 @@
+/** The commands {@code walnut alarm ...}. */
+@NullMarked
+package io.walnut.cli.alarm;
+
+import org.jspecify.annotations.NullMarked;

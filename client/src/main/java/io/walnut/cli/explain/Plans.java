@@ -1,0 +1,93 @@
+package io.walnut.cli.explain;
+
+import io.walnut.client.ClusterStatus;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/** Says what lies ahead of a cluster, from two views of it that are about a second apart. */
+public final class Plans {
+    private Plans() {}
+
+    /** What the cluster will do by itself, and what it waits for. */
+    public static Answer recovery(ClusterView before, ClusterView now) {
+        Answer election = Questions.whyNoLeader(now);
+        List<String> steps = new ArrayList<>();
+        now.silent()
+                .forEach(
+                        (id, why) -> steps.add(
+                                "waits for you to start " + id + " (" + why
+                                        + "), and then sends it what it has missed; if its machine is gone, run 'walnut cluster replace'"));
+        now.answers().forEach((id, member) -> steps.addAll(stepsOf(member, Questions.lag(before, now, id))));
+        if (!election.ok()) {
+            return new Answer(false, "first the cluster needs a leader: " + election.summary(), steps);
+        }
+        return new Answer(
+                steps.isEmpty(),
+                (steps.isEmpty() ? "nothing to recover: " : "not all members are well: ") + election.summary(),
+                steps);
+    }
+
+    private static List<String> stepsOf(ClusterStatus member, Optional<String> lag) {
+        String id = member.nodeId();
+        List<String> steps = new ArrayList<>();
+        if (member.storageFull()) {
+            steps.add("waits for you to add room on " + id + ", or to trim logs; it then continues without a restart");
+        }
+        if (member.storageSlow()) {
+            steps.add("waits for the disk of " + id + " to keep up for 10 s; another member leads meanwhile if it can");
+        }
+        if (member.damagedPlaces() > 0) {
+            steps.add("waits for a member with a good copy, and then repairs the log of " + id
+                    + "; 'walnut alarm ls' says if none has one");
+        }
+        lag.ifPresent(why -> steps.add("sends " + id + " what it lacks; " + why));
+        if (member.role().equals("learner")) {
+            steps.add("waits for the learner " + id + " to catch up and be promoted");
+        }
+        if (steps.isEmpty() && !member.notReady().isEmpty()) {
+            steps.add("waits for " + id + " to be ready: " + member.notReady());
+        }
+        return steps;
+    }
+
+    /** What would go wrong if the members were restarted one by one with a program that supports this version of the state. */
+    public static Answer upgrade(ClusterView before, ClusterView now, int stateVersion) {
+        List<String> problems = new ArrayList<>();
+        now.answers().forEach((id, member) -> {
+            if (member.stateVersion() > stateVersion) {
+                problems.add(id + " supports version " + member.stateVersion()
+                        + " of the state, and this program only version " + stateVersion
+                        + "; it may refuse the data as newer");
+            } else if (member.stateVersion() == 1) {
+                problems.add(
+                        id
+                                + " runs the first release, which cannot talk to this one; stop all nodes, and then start the new ones");
+            }
+        });
+        if (now.majority() == now.voters().size()) {
+            problems.add(
+                    "appends need every voter, so they pause during each restart; add members, or plan for the pause");
+        }
+        Answer election = Questions.whyNoLeader(now);
+        if (!election.ok()) {
+            problems.add(election.summary());
+        }
+        now.ids().forEach(id -> problems.addAll(Questions.obstacles(before, now, id)));
+        if (!problems.isEmpty()) {
+            return new Answer(false, "no: a rolling upgrade would not go smoothly now", problems);
+        }
+        String leader = now.leader().orElseThrow().nodeId();
+        return new Answer(
+                true,
+                "yes: restart one member at a time, in this order, and wait for /readyz after each",
+                now.ids().stream()
+                        .sorted(Comparator.comparing(leader::equals))
+                        .map(id -> id + ", which runs "
+                                + Objects.requireNonNull(now.answers().get(id)).version()
+                                + (id.equals(leader) ? " and leads" : ""))
+                        .toList());
+    }
+}

@@ -1,0 +1,53 @@
+package io.walnut.node.raft.health;
+
+import java.util.Locale;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * A problem of one member that the whole cluster knows of.
+ *
+ * @param cleared whether an operator has silenced it
+ */
+public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
+    /** The positions are part of the peer protocol: add only at the end. */
+    public enum Kind {
+        NO_SPACE("the disk is full; add room, or trim or remove logs"),
+        DAMAGE("the log has damaged bytes that are not repaired; keep the other members running, and check the disk"),
+        LOST_RECORDS("no member has a good copy of some records; restore a backup, or accept the loss"),
+        SLOW_DISK("the disk hangs or is much slower than the others; check the device"),
+        CLOCK("the clock differs from the others by more than 5 s; check time synchronisation"),
+        LAGGING("the member is more than 10 s behind; run 'walnut explain why-lagging'"),
+        UNREACHABLE("the member does not answer the leader; start it, or check the network to its peer port");
+
+        private final String advice;
+
+        Kind(String advice) {
+            this.advice = advice;
+        }
+
+        public String advice() {
+            return advice;
+        }
+
+        @SuppressWarnings("EnumOrdinal")
+        public int bit() {
+            return 1 << ordinal();
+        }
+
+        public static Optional<Kind> named(String name) {
+            return Stream.of(values())
+                    .filter(kind -> kind.toString().equalsIgnoreCase(name))
+                    .findFirst();
+        }
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+    }
+
+    public boolean is(String otherNode, Kind otherKind) {
+        return kind == otherKind && node.equals(otherNode);
+    }
+}

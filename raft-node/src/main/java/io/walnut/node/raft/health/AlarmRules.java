@@ -1,0 +1,102 @@
+package io.walnut.node.raft.health;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Decides at a leader which alarms have a cause. One object serves one term, or the part of it since a pause. Not thread-safe. */
+public final class AlarmRules {
+    private static final long SILENT_NANOS = Duration.ofSeconds(5).toNanos();
+    private static final long BEHIND_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long CLOCK_MS = 5_000;
+    private static final int TIMES_SLOWER = 4;
+
+    /**
+     * One member as the leader sees it, which may be the leader itself.
+     *
+     * @param vitals null if it does not answer, or runs an older version
+     */
+    public record Reading(
+            String node,
+            boolean votes,
+            boolean answers,
+            long matchIndex,
+            @Nullable Vitals vitals) {}
+
+    private record Commit(long nanos, long index) {}
+
+    private final AlarmBoard board;
+    private final Map<String, Long> silentSince = new HashMap<>();
+    /** The first one is the newest that is old enough to be expected of all members, once there is such a one. */
+    private final List<Commit> commits = new ArrayList<>();
+
+    public AlarmRules(AlarmBoard board) {
+        this.board = board;
+    }
+
+    /** Returns the {@linkplain Alarm.Kind#bit bits} of each member. */
+    public Map<String, Integer> causes(long nowNanos, long commitIndex, List<Reading> members) {
+        commits.add(new Commit(nowNanos, commitIndex));
+        while (commits.size() > 1 && nowNanos - commits.get(1).nanos >= BEHIND_NANOS) {
+            commits.removeFirst();
+        }
+        Map<String, Integer> causes = new HashMap<>();
+        for (Reading member : members) {
+            causes.put(
+                    member.node,
+                    member.answers ? ofAnswering(nowNanos, member, members) : ofSilent(nowNanos, member.node));
+        }
+        silentSince.keySet().retainAll(causes.keySet());
+        return causes;
+    }
+
+    /** A member's silence does not end its alarms. */
+    private int ofSilent(long nowNanos, String node) {
+        long since = silentSince.computeIfAbsent(node, _ -> nowNanos);
+        return board.causesOf(node) | (nowNanos - since >= SILENT_NANOS ? Alarm.Kind.UNREACHABLE.bit() : 0);
+    }
+
+    private int ofAnswering(long nowNanos, Reading member, List<Reading> members) {
+        silentSince.remove(member.node);
+        Commit expected = commits.getFirst();
+        boolean lags = member.matchIndex < expected.index
+                && (nowNanos - expected.nanos >= BEHIND_NANOS || board.has(member.node, Alarm.Kind.LAGGING));
+        int bits = lags ? Alarm.Kind.LAGGING.bit() : 0;
+        Vitals vitals = member.vitals;
+        if (vitals == null) {
+            return bits;
+        }
+        if (vitals.slowSyncs()
+                && (board.has(member.node, Alarm.Kind.SLOW_DISK)
+                        || !muchFaster(member, members).isEmpty())) {
+            bits |= Alarm.Kind.SLOW_DISK.bit();
+        }
+        int agreement = 0;
+        for (Reading other : members) {
+            if (other.vitals != null) {
+                agreement += Math.abs(other.vitals.clockMs() - vitals.clockMs()) <= CLOCK_MS ? 1 : -1;
+            }
+        }
+        return bits | vitals.troubles() | (agreement > 0 ? 0 : Alarm.Kind.CLOCK.bit());
+    }
+
+    /** If a member's syncs are slow, and healthy voters with much faster ones are a majority, returns those. Otherwise returns none. */
+    public static List<String> muchFaster(Reading member, List<Reading> members) {
+        Vitals slow = member.vitals;
+        if (slow == null || !slow.slowSyncs()) {
+            return List.of();
+        }
+        List<String> faster = members.stream()
+                .filter(other -> other.votes
+                        && other.vitals != null
+                        && other.vitals.troubles() == 0
+                        && !other.vitals.slowSyncs()
+                        && other.vitals.syncMicros() * TIMES_SLOWER <= slow.syncMicros())
+                .map(Reading::node)
+                .toList();
+        return faster.size() > members.stream().filter(Reading::votes).count() / 2 ? faster : List.of();
+    }
+}

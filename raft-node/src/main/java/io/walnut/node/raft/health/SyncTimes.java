@@ -1,0 +1,99 @@
+package io.walnut.node.raft.health;
+
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalException;
+import io.walnut.wal.WalObserver;
+import java.time.Duration;
+import java.util.function.LongSupplier;
+
+/** Watches how long the syncs of the WAL take, and passes all events on. {@link DiskPace} covers syncs that do not end. Thread-safe. */
+public final class SyncTimes implements WalObserver {
+    private static final long SLOW_NANOS = Duration.ofMillis(40).toNanos();
+    private static final long SLOW_FOR_NANOS = Duration.ofSeconds(3).toNanos();
+    private static final int SLOW_IN_A_ROW = 5;
+    /** Larger writes count per this many bytes, so that a member with larger groups does not look slower. */
+    private static final long UNIT_BYTES = 256 << 10;
+
+    private final WalObserver next;
+    private final LongSupplier nanoClock;
+
+    private long averageNanos;
+    private long inARow;
+    private long firstSlowNanos;
+    private long healthyAtNanos;
+
+    public SyncTimes(WalObserver next, LongSupplier nanoClock) {
+        this.next = next;
+        this.nanoClock = nanoClock;
+        this.healthyAtNanos = nanoClock.getAsLong();
+    }
+
+    private synchronized void add(long bytes, long nanos) {
+        averageNanos += (nanos / Math.max(1, bytes / UNIT_BYTES) - averageNanos) / 8;
+        if (nanos < SLOW_NANOS) {
+            inARow = 0;
+            return;
+        }
+        long now = nanoClock.getAsLong();
+        if (inARow++ == 0) {
+            firstSlowNanos = now - nanos;
+        }
+        if (inARow >= SLOW_IN_A_ROW && now - firstSlowNanos >= SLOW_FOR_NANOS) {
+            healthyAtNanos = now + DiskPace.HEALTHY_AFTER.toNanos();
+        }
+    }
+
+    /** A moving average of the recent syncs. */
+    public synchronized long micros() {
+        return averageNanos / 1_000;
+    }
+
+    /** Whether every sync of three seconds took 40 ms or more, at most ten seconds ago. */
+    public synchronized boolean areSlow() {
+        return healthyAtNanos - nanoClock.getAsLong() > 0;
+    }
+
+    @Override
+    public void wrote(int batches, long bytes, long queueNanos, long nanos, boolean durable) {
+        if (durable) {
+            add(bytes, nanos);
+        }
+        next.wrote(batches, bytes, queueNanos, nanos, durable);
+    }
+
+    @Override
+    public void synced(long nanos) {
+        next.synced(nanos);
+    }
+
+    @Override
+    public void opened(Wal wal) {
+        next.opened(wal);
+    }
+
+    @Override
+    public void appended(int records, long bytes, long encodeNanos, long nanos) {
+        next.appended(records, bytes, encodeNanos, nanos);
+    }
+
+    @Override
+    public void rolled(long nanos) {
+        next.rolled(nanos);
+    }
+
+    @Override
+    public void heldBack(long nanos) {
+        next.heldBack(nanos);
+    }
+
+    @Override
+    public void corrupt(LsnRange lsns) {
+        next.corrupt(lsns);
+    }
+
+    @Override
+    public void poisoned(WalException cause) {
+        next.poisoned(cause);
+    }
+}
