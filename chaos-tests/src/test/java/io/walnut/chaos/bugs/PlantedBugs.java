@@ -142,11 +142,7 @@ final class PlantedBugs {
                 bug(
                         "inconsistent-follower-counted",
                         KILL_LEADER_STORM,
-                        LEADER_ALONE.with(20, 60, "delay-far", "kill-storm"),
-                        LOST,
-                        DIVERGENT,
-                        REPLICAS_DIFFER,
-                        Trial.NOT_READY),
+                        suite("raft-node", "io.walnut.node.raft.RefusedEntriesTest")),
                 // What a leader takes for stored it never sends again.
                 bug("sent-counts-as-stored", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, Trial.NOT_READY),
                 bug("failure-answered-as-success", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, DUPLICATE),
