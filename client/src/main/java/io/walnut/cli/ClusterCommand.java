@@ -5,9 +5,11 @@ import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -20,7 +22,7 @@ import picocli.CommandLine.Spec;
         name = "cluster",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Show the state of the cluster.")
+        description = "Show the state of the cluster, and change its members.")
 final class ClusterCommand implements Runnable {
     @Spec
     CommandSpec spec;
@@ -28,6 +30,18 @@ final class ClusterCommand implements Runnable {
     @Override
     public void run() {
         throw UsageErrors.verbMissing(spec);
+    }
+
+    static List<Object> verbs(Terminal terminal) {
+        return List.of(
+                new Status(terminal),
+                new MemberCommand.Ls(terminal),
+                new MemberCommand.Add(terminal),
+                new MemberCommand.Remove(terminal),
+                new MemberCommand.Replace(terminal),
+                new MemberCommand.Promote(terminal),
+                new MemberCommand.TransferLeader(terminal),
+                new MemberCommand.Drain(terminal));
     }
 
     /** Prints a row for each member, as the member itself sees it. */
@@ -75,6 +89,14 @@ final class ClusterCommand implements Runnable {
                     // The first attempt may have spent its time on loading TLS, or the nodes have started since.
                     survey = MemberSurvey.of(asking, client.endpoints);
                 }
+                survey.askMembersOf(seen);
+                // The first answer may come from a node that is cut off, or no longer a member.
+                seen = seen.members().stream()
+                        .map(survey::answerOf)
+                        .filter(Objects::nonNull)
+                        .filter(answer -> answer.role().equals("leader"))
+                        .max(Comparator.comparingLong(ClusterStatus::term))
+                        .orElse(seen);
                 survey.askMembersOf(seen);
                 for (ClusterStatus.Member member : seen.members()) {
                     rows.add(row(survey, seen.clusterId(), member));

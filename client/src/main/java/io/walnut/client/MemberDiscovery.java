@@ -28,8 +28,24 @@ final class MemberDiscovery {
         router.discovering = true;
     }
 
+    private void refresh(String endpoint) {
+        ask(endpoint, status -> {
+            addresses(status).forEach(router::learn);
+            if (status.getNodeId().equals(status.getLeaderId())) {
+                router.retain(addresses(status));
+            }
+        });
+    }
+
+    private static List<String> addresses(StatusResponse status) {
+        return status.getMembersList().stream()
+                .map(member -> Endpoints.normalOrEmpty(member.getClientAddress()))
+                .toList();
+    }
+
     /** Sends the first request and returns. Failures are not reported, because calls of the client run into them too. */
     void start() {
+        router.refresh = this::refresh;
         startAt(router.target(), router.given().size() - 1);
     }
 
@@ -48,9 +64,7 @@ final class MemberDiscovery {
     }
 
     private void identifyOthers(String first, StatusResponse status) {
-        List<String> addresses = status.getMembersList().stream()
-                .map(member -> Endpoints.normalOrEmpty(member.getClientAddress()))
-                .toList();
+        List<String> addresses = addresses(status);
         for (String endpoint : router.given()) {
             if (!endpoint.equals(first) && !addresses.contains(endpoint)) {
                 ask(endpoint, answer -> accept(endpoint, answer));

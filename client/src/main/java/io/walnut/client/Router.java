@@ -2,6 +2,8 @@ package io.walnut.client;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -14,6 +16,8 @@ import org.slf4j.LoggerFactory;
 final class Router {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
 
+    private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(30);
+
     private final List<String> given;
     private final AdvertisedAddresses advertised = new AdvertisedAddresses();
     private final List<String> endpoints;
@@ -23,6 +27,11 @@ final class Router {
 
     /** True while {@link MemberDiscovery} may be about to add nodes. */
     volatile boolean discovering;
+
+    /** Asks a node for the members again, and returns at once. */
+    volatile Consumer<String> refresh = endpoint -> {};
+
+    private long refreshNanos = System.nanoTime() + REFRESH_NANOS;
 
     Router(List<String> endpoints) {
         this.given = List.copyOf(endpoints);
@@ -70,6 +79,31 @@ final class Router {
         if (setLeader(endpoint)) {
             LOG.info("endpoint={}: calls now go to this node", endpoint);
         }
+        if (takeRefresh()) {
+            refresh.accept(endpoint);
+        }
+    }
+
+    private synchronized boolean takeRefresh() {
+        long now = System.nanoTime();
+        if (now - refreshNanos < 0) {
+            return false;
+        }
+        refreshNanos = now + REFRESH_NANOS;
+        return true;
+    }
+
+    /** A leader that was not listed shows that the members have changed. */
+    private synchronized void learnLeader(String endpoint) {
+        if (!discovering && !endpoints.contains(endpoint)) {
+            refreshNanos = System.nanoTime();
+        }
+        learn(endpoint);
+    }
+
+    /** Forgets the nodes that have left, unless the user gave them. */
+    synchronized void retain(List<String> members) {
+        endpoints.removeIf(endpoint -> !given.contains(endpoint) && !members.contains(endpoint));
     }
 
     private synchronized boolean setLeader(String endpoint) {
@@ -87,7 +121,7 @@ final class Router {
     boolean failed(String endpoint, String advertisedLeader, WalnutException why) {
         String named = endpointOf(advertisedLeader, endpoint);
         if (!named.isEmpty() && !named.equals(endpoint)) {
-            learn(named);
+            learnLeader(named);
             boolean isNew = setLeader(named);
             if (isNew) {
                 LOG.info("endpoint={}: calls now go to this node, the leader according to {}", named, endpoint);

@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,6 +23,21 @@ class MemberDiscoveryTest {
             assertThat(leaderAfter(router, "n1:7420", "inside-n2:7420")).isEqualTo("n2:7420");
             assertThat(router.size()).isEqualTo(3);
         }
+    }
+
+    @Test
+    void aLeaderThatWasNotListedMakesTheClientAskForTheMembersAgain() {
+        Router router = new Router(List.of("n1:7420"));
+        List<String> asked = new ArrayList<>();
+        router.refresh = asked::add;
+        router.learn("n2:7420");
+
+        router.leads(leaderAfter(router, "n1:7420", "n4:7420"));
+        router.leads("n4:7420");
+        router.retain(List.of("n4:7420"));
+
+        assertThat(asked).containsExactly("n4:7420");
+        assertThat(router.known()).containsExactly("n1:7420", "n4:7420");
     }
 
     private static String leaderAfter(Router router, String endpoint, String leaderAddress) {

@@ -2,6 +2,7 @@ package io.walnut.node;
 
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.wal.logs.LogIndex;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,25 +17,22 @@ final class StateUpgrade {
     private static final Logger LOG = LoggerFactory.getLogger(StateUpgrade.class);
 
     private final GroupLogs logs;
-    private final int others;
+
     private final Map<String, Integer> versions = new ConcurrentHashMap<>();
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null); // used by one thread at a time
 
-    StateUpgrade(GroupLogs logs, int others) {
+    StateUpgrade(GroupLogs logs) {
         this.logs = logs;
-        this.others = others;
     }
 
     void heard(String node, int version) {
         versions.put(node, version);
     }
 
-    /** Called regularly while this node is the leader. */
-    void decide() {
-        boolean all = versions.values().stream()
-                        .filter(version -> version >= LogIndex.VERSION)
-                        .count()
-                == others;
+    /** Called regularly while this node is the leader, with the ids of all other members, including learners. */
+    void decide(List<String> others) {
+        versions.keySet().retainAll(others);
+        boolean all = others.stream().allMatch(id -> versions.getOrDefault(id, 0) >= LogIndex.VERSION);
         if (all && logs.stateVersion() < LogIndex.VERSION && upgrade.isDone()) {
             LOG.info("all nodes support version {} of the state", LogIndex.VERSION);
             upgrade = logs.upgrade();

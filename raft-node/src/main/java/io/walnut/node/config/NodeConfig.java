@@ -11,11 +11,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * The configuration of a node. Its values are valid and consistent with each other. Sizes are in bytes.
  *
- * @param nodeId id of this node among the {@code peers}
+ * @param nodeId id of this node
  * @param dataDir directory for everything that this node stores
  * @param bindHost address that the three ports listen on
  * @param clusterId name of the cluster, the same on all nodes
- * @param peers all members, including this node
+ * @param peers the first members, or those at which a new node finds its cluster
  * @param segmentBytes size of a segment file of the WAL
  * @param electionTimeout shortest time without a leader after which a node stands for election
  */
@@ -25,6 +25,8 @@ public record NodeConfig(
         String bindHost,
         String clusterId,
         List<PeerConfig> peers,
+        Join join,
+        boolean overrideAddresses,
         Ports ports,
         long segmentBytes,
         Limits limits,
@@ -33,6 +35,14 @@ public record NodeConfig(
         Duration electionTimeout,
         ClientQuota quota,
         SecurityConfig security) {
+
+    /** When a node with an empty directory only waits for an existing cluster, and does not help to found one. */
+    public enum Join {
+        NEVER,
+        /** If it is not among the peers. */
+        UNLISTED,
+        ALWAYS
+    }
 
     /**
      * The ports that this node listens on.
@@ -103,6 +113,8 @@ public record NodeConfig(
                 get(values, Settings.BIND_HOST),
                 get(values, Settings.CLUSTER_ID),
                 peers,
+                get(values, Settings.JOIN),
+                get(values, Settings.OVERRIDE_ADDRESSES),
                 new Ports(
                         get(values, Settings.CLIENT_PORT),
                         peerPort(values, nodeId, peers),
@@ -153,9 +165,9 @@ public record NodeConfig(
 
     private void checkConsistency() throws ConfigException {
         List<String> ids = peers.stream().map(PeerConfig::id).toList();
-        if (!ids.contains(nodeId)) {
+        if (join == Join.NEVER && !ids.contains(nodeId)) {
             throw new ConfigException("node.id: found '" + nodeId + "', expected one of the ids in cluster.peers " + ids
-                    + "; add this node there, or correct its id");
+                    + "; add this node there, or correct its id. To join a running cluster, set cluster.join");
         }
         if (ports.client() == ports.peer() || ports.client() == ports.http() || ports.peer() == ports.http()) {
             throw new ConfigException("client.port, peer.port and http.port must differ; found " + ports.client() + ", "
@@ -174,7 +186,12 @@ public record NodeConfig(
         }
     }
 
-    /** Returns the entry of this node among the peers. */
+    /** Whether this node must not help to found a cluster. */
+    public boolean joins() {
+        return join == Join.ALWAYS || peers.stream().noneMatch(peer -> peer.id().equals(nodeId));
+    }
+
+    /** Returns the entry of this node among the peers. One that {@link #joins} may have none. */
     public PeerConfig self() {
         return peers.stream()
                 .filter(peer -> peer.id().equals(nodeId))

@@ -9,4 +9,9 @@ import io.walnut.client.HostPort;
  * @param peer address for the other nodes
  * @param client address for clients
  */
-public record PeerConfig(String id, HostPort peer, HostPort client) {}
+public record PeerConfig(String id, HostPort peer, HostPort client) {
+    /** Returns the text, or throws {@link IllegalArgumentException} if it cannot be the id of a node. */
+    public static String checkId(String text) {
+        return Settings.id(text);
+    }
+}

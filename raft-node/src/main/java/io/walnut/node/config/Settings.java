@@ -23,14 +23,24 @@ final class Settings {
     private static final long MIB = 1L << 20;
     private static final long GIB = 1L << 30;
 
-    static final Setting<String> NODE_ID =
-            new Setting<>("node.id", null, Settings::id, "name of this node, one of the ids in cluster.peers");
+    static final Setting<String> NODE_ID = new Setting<>(
+            "node.id", null, Settings::id, "name of this node, one of the ids in cluster.peers unless it joins");
     static final Setting<Path> DATA_DIR = new Setting<>(
             "node.data-dir", null, Settings::path, "directory for the log and snapshots, used by this process alone");
     static final Setting<String> BIND_HOST =
             new Setting<>("node.bind-host", "0.0.0.0", Settings::text, "address that the three ports listen on");
     static final Setting<String> CLUSTER_ID =
             new Setting<>("cluster.id", null, Settings::id, "name or UUID of the cluster, the same on all nodes");
+    static final Setting<NodeConfig.Join> JOIN = new Setting<>(
+            "cluster.join",
+            "never",
+            Settings::join,
+            "when an empty node waits for an existing cluster instead of founding one: never, unlisted or always");
+    static final Setting<Boolean> OVERRIDE_ADDRESSES = new Setting<>(
+            "cluster.override-addresses",
+            "false",
+            Settings::bool,
+            "whether cluster.peers takes precedence over addresses given to 'walnut cluster add'");
     static final Setting<Integer> CLIENT_PORT =
             new Setting<>("client.port", "7420", Settings::port, "gRPC for clients");
     static final Setting<Integer> PEER_PORT = new Setting<>("peer.port", "7421", Settings::port, "Raft between nodes");
@@ -116,6 +126,8 @@ final class Settings {
 
     /** Keys that the first release did not know. A configuration with one of them was not written for it. */
     static final List<Setting<?>> ADDED_LATER = List.of(
+            JOIN,
+            OVERRIDE_ADDRESSES,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
             CONNECTIONS,
@@ -133,6 +145,8 @@ final class Settings {
             DATA_DIR,
             BIND_HOST,
             CLUSTER_ID,
+            JOIN,
+            OVERRIDE_ADDRESSES,
             CLIENT_PORT,
             PEER_PORT,
             HTTP_PORT,
@@ -205,6 +219,15 @@ final class Settings {
             throw new IllegalArgumentException("expected a host name or an address");
         }
         return text.strip();
+    }
+
+    private static NodeConfig.Join join(String text) {
+        return switch (text.strip().toLowerCase(Locale.ROOT)) {
+            case "never" -> NodeConfig.Join.NEVER;
+            case "unlisted" -> NodeConfig.Join.UNLISTED;
+            case "always" -> NodeConfig.Join.ALWAYS;
+            default -> throw new IllegalArgumentException("expected never, unlisted or always");
+        };
     }
 
     private static boolean bool(String text) {

@@ -38,7 +38,10 @@ public final class GroupDirectories {
             }
         }
         // A member that is alone asks for no votes, so nothing else would keep it from leading.
-        if (groups.isEmpty() && options.peers().size() == 1 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
+        if (groups.isEmpty()
+                && !options.seeds().joins()
+                && options.peers().size() == 1
+                && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
             throw new IOException(
                     options.directory() + " holds no logs, but cluster.id is that of a promoted directory;"
                             + " set node.data-dir to that directory");

@@ -109,8 +109,6 @@ public final class RaftKeys {
         RaftServerConfigKeys.Log.Appender.setInstallSnapshotEnabled(keys, true);
         // The receiver holds a chunk on its heap, and writes it with the server's lock held, so heartbeats wait for it.
         RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(keys, SizeInBytes.valueOf(2L * MIB));
-        // In entries. Under load, a new member never gets within the default of 1,000.
-        RaftServerConfigKeys.setStagingCatchupGap(keys, 20_000);
     }
 
     private static void requests(RaftProperties keys, RaftOptions options) {

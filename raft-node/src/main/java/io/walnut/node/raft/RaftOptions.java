@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.security.Guard;
@@ -12,11 +13,11 @@ import java.util.UUID;
 import java.util.function.Consumer;
 
 /**
- * The options of a group member. Group id, peers and limits must be the same for all members of a group.
+ * The options of a group member. Group id and limits must be the same for all members of a group.
  *
- * @param nodeId the id of this member, which must be one of {@code peers}
+ * @param nodeId the id of this member
  * @param groupId the identity of the group; the member refuses to start on the directory of another group
- * @param peers the initial members of the group, including this one
+ * @param peers the first members of the group; a node that is not among them asks them for the present ones, and needs {@code listenPort}
  * @param directory contains one directory per group; created if it is missing
  * @param bindHost the address on which the peer port listens; empty means all addresses
  * @param electionTimeout the minimum time without a leader after which a follower starts an election; the maximum is twice this
@@ -46,7 +47,8 @@ public record RaftOptions(
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
         int listenPort,
-        Guard guard) {
+        Guard guard,
+        Seeds seeds) {
 
     private static final int KIB = 1024;
     private static final int MIB = 1024 * KIB;
@@ -76,10 +78,6 @@ public record RaftOptions(
     public RaftOptions {
         peers = List.copyOf(peers);
         peerCalls = List.copyOf(peerCalls);
-        if (peers.stream().noneMatch(peer -> peer.id().equals(nodeId))) {
-            throw new IllegalArgumentException("node id " + nodeId + " is not one of the peers "
-                    + peers.stream().map(Peer::id).toList());
-        }
         if (peers.stream().map(Peer::id).distinct().count() != peers.size()) {
             throw new IllegalArgumentException("two peers have the same id: "
                     + peers.stream().map(Peer::id).toList());
@@ -133,7 +131,8 @@ public record RaftOptions(
                 WalObserver.NONE,
                 List.of(),
                 0,
-                Guard.plaintext(nodeId));
+                Guard.plaintext(nodeId),
+                Seeds.NONE);
     }
 
     /** Returns this member's entry in {@link #peers}. */
@@ -187,6 +186,10 @@ public record RaftOptions(
         return with(draft -> draft.guard = newGuard);
     }
 
+    public RaftOptions withSeeds(Seeds newSeeds) {
+        return with(draft -> draft.seeds = newSeeds);
+    }
+
     private RaftOptions with(Consumer<Draft> change) {
         Draft draft = new Draft(this);
         change.accept(draft);
@@ -204,7 +207,8 @@ public record RaftOptions(
                 draft.walObserver,
                 draft.peerCalls,
                 draft.listenPort,
-                draft.guard);
+                draft.guard,
+                draft.seeds);
     }
 
     /** A mutable copy of the options that can be changed. */
@@ -219,6 +223,7 @@ public record RaftOptions(
         private List<PeerCall.Interceptor> peerCalls;
         private int listenPort;
         private Guard guard;
+        private Seeds seeds;
 
         Draft(RaftOptions from) {
             bindHost = from.bindHost;
@@ -231,6 +236,7 @@ public record RaftOptions(
             peerCalls = from.peerCalls;
             listenPort = from.listenPort;
             guard = from.guard;
+            seeds = from.seeds;
         }
     }
 }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param lastIndex the last entry in this member's log, durable or not
  * @param durableIndex the last entry that is durable on this member
  * @param snapshotIndex the last entry that the latest durable snapshot covers
- * @param matchIndexes on the leader, the last entry known to be durable on each other member; otherwise empty
+ * @param matchIndexes on the leader, the last entry known to be durable on each other voter; otherwise empty
  * @param commitIndexes the highest known commit index of each member, including this one
  * @param troubles the problems that keep this member from working normally, each as a sentence without a full stop
  * @param healthy whether the group is running and the log is open; once false, it never becomes true again

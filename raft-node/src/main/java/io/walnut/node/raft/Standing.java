@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.ServerRpcProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.DivisionInfo;
@@ -48,7 +49,7 @@ record Standing(long term, RaftStatus.Role role) {
         return leader == null ? null : leader.toString();
     }
 
-    /** On a leader, returns the last entry that each other member is known to have, by peer id. Otherwise empty. */
+    /** On a leader, returns the last entry that each other voter is known to have, by peer id. Otherwise empty. */
     static Map<String, Long> matchIndexes(DivisionInfo info) {
         Map<String, Long> matches = new LinkedHashMap<>();
         List<ServerRpcProto> followers = info.getRoleInfoProto().getLeaderInfo().getFollowerInfoList();
@@ -56,7 +57,9 @@ record Standing(long term, RaftStatus.Role role) {
         // Both are in the order of the appenders. Their number may change between the two calls.
         if (indexes != null && followers.size() == indexes.length) {
             for (int i = 0; i < indexes.length; i++) {
-                matches.put(followers.get(i).getId().getId().toStringUtf8(), indexes[i]);
+                if (followers.get(i).getId().getStartupRole() != RaftPeerRole.LISTENER) {
+                    matches.put(followers.get(i).getId().getId().toStringUtf8(), indexes[i]);
+                }
             }
         }
         return matches;

@@ -1,14 +1,15 @@
 package io.walnut.node.rpc;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.config.PeerConfig;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftStatus;
 import io.walnut.protocol.v1.DiskUse;
 import io.walnut.protocol.v1.Member;
 import io.walnut.protocol.v1.StatusResponse;
 import io.walnut.wal.logs.LogIndex;
+import java.util.HashMap;
 import java.util.Locale;
+import java.util.Map;
 
 /** Describes this node and its group in the words of the protocol. */
 final class StatusAnswer {
@@ -40,28 +41,32 @@ final class StatusAnswer {
                         .setUnneededBytes(size.unneededBytes())
                         .setFreeBytes(group.freeDiskBytes())
                         .setOldestLog(group.logs().pages().index().oldestLog().orElse(""))));
-        for (PeerConfig peer : config.peers()) {
-            response.addMembers(member(peer, config.nodeId(), status));
+        Map<String, Long> matches = new HashMap<>(status.matchIndexes());
+        matches.putAll(group.membership().matchIndexes());
+        if (status.role() == RaftStatus.Role.LEADER) {
+            matches.put(status.nodeId(), status.durableIndex());
+        }
+        for (var member : group.members()) {
+            String role = member.votes() ? roleOfVoter(member.id(), status) : lower(RaftStatus.Role.LEARNER);
+            if (member.id().equals(status.nodeId()) && status.healthy()) {
+                response.setRole(role);
+            }
+            response.addMembers(Member.newBuilder()
+                    .setId(member.id())
+                    .setClientAddress(member.clientAddress())
+                    .setPeerAddress(member.peerAddress())
+                    .setRole(role)
+                    .setMatchIndex(atLeastZero(matches.getOrDefault(member.id(), 0L))));
         }
         return response.build();
     }
 
-    private static Member member(PeerConfig peer, String self, RaftStatus status) {
-        boolean isSelf = peer.id().equals(self);
-        boolean leads = status.leader().filter(peer.id()::equals).isPresent();
-        String role = isSelf
+    private static String roleOfVoter(String id, RaftStatus status) {
+        return id.equals(status.nodeId())
                 ? lower(status.role())
-                : leads ? "leader" : status.leader().isPresent() ? "follower" : "unknown";
-        long match = isSelf && status.role() == RaftStatus.Role.LEADER
-                ? status.durableIndex()
-                : status.matchIndexes().getOrDefault(peer.id(), 0L);
-        return Member.newBuilder()
-                .setId(peer.id())
-                .setClientAddress(peer.client().toString())
-                .setPeerAddress(peer.peer().toString())
-                .setRole(role)
-                .setMatchIndex(atLeastZero(match))
-                .build();
+                : status.leader()
+                        .map(leader -> leader.equals(id) ? "leader" : "follower")
+                        .orElse("unknown");
     }
 
     private static String lower(RaftStatus.Role role) {

@@ -2,6 +2,7 @@ package io.walnut.node.raft.vote;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,6 +11,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 
 /** Operations on files and directories that must survive a power cut. */
 public final class DurableFiles {
@@ -27,6 +29,23 @@ public final class DurableFiles {
         }
         Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         syncDirectory(parent(file));
+    }
+
+    /** Reads a file that begins with the CRC32C of the rest, three letters and a version digit. Refuses an intact one of a newer version. */
+    static ByteBuffer readUnlessNewer(Path file, int magic) throws IOException {
+        ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
+        if (bytes.limit() >= 2 * Integer.BYTES) {
+            CRC32C crc = new CRC32C();
+            crc.update(bytes.duplicate().position(Integer.BYTES));
+            int found = bytes.getInt(Integer.BYTES);
+            if (bytes.getInt(0) == (int) crc.getValue() && (found << 8) == (magic << 8) && found > magic) {
+                throw new StartRefusedException(
+                        StartRefusedException.Reason.NEWER_FORMAT,
+                        file,
+                        "found the newer format " + (char) (found >>> 24) + ", expected " + (char) (magic >>> 24));
+            }
+        }
+        return bytes;
     }
 
     /** Makes the directory's entries durable. Ratis never does this, and a power cut can undo a rename without it. */

@@ -36,8 +36,13 @@ public final class EmptyVoters implements UnaryOperator<RequestVoteReplyProto> {
         }
     }
 
+    /** Whether the votes of empty members count now. */
+    public boolean count() {
+        return justPromoted.getAsBoolean();
+    }
+
     @Override
     public RequestVoteReplyProto apply(RequestVoteReplyProto vote) {
-        return justPromoted.getAsBoolean() ? vote.toBuilder().clearLastEntry().build() : vote;
+        return count() ? vote.toBuilder().clearLastEntry().build() : vote;
     }
 }

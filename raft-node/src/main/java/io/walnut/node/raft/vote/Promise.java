@@ -48,7 +48,7 @@ public record Promise(TermIndex end, boolean voteless, Map<String, TermIndex> ot
 
     /** Returns nothing if the file is damaged. */
     static Optional<Promise> read(Path file) throws IOException {
-        return Files.exists(file) ? decode(ByteBuffer.wrap(Files.readAllBytes(file))) : Optional.of(NONE);
+        return Files.exists(file) ? decode(DurableFiles.readUnlessNewer(file, MAGIC)) : Optional.of(NONE);
     }
 
     /** Compares the file with the log, and logs a loss. */

@@ -14,6 +14,10 @@ public final class StartRefusedException extends IOException {
     public enum Reason {
         /** The directory was written by another group or another member. */
         FOREIGN_DIRECTORY,
+        /** The directory was written by a group that has the same id, but was founded separately. */
+        OTHER_HISTORY,
+        /** A file is intact, but of a format that this version does not know. */
+        NEWER_FORMAT,
         /** The member has a term or a vote, but the second copy of it is missing. */
         VOTE_TWIN_MISSING,
         /** The second copy of the vote does not match its checksum. */
@@ -49,12 +53,16 @@ public final class StartRefusedException extends IOException {
                 "give this node its own data directory, either its previous one or an empty one; or set cluster.id, from which"
                         + " the group is derived, and node.id to the values for which the directory was created. A directory"
                         + " without data that is worth keeping can be deleted";
+            case OTHER_HISTORY ->
+                "if the other members have the right records, move this data directory aside and start the node with an empty one"
+                        + " and all members in cluster.peers. If this node has them, keep the directory and see docs/MEMBERS.md, \"Foreign directories\"";
+            case NEWER_FORMAT -> "run the newer version of Walnut that wrote this file; it is not damaged";
             case RECORDS_LOST, PROMISE_DAMAGED ->
                 "restore the newest copy of the data directory; or, to continue with the records that are left, delete this file"
                         + " and start the node again";
             case VOTE_TWIN_MISSING, VOTE_TWIN_CORRUPT, VOTE_MISMATCH, VOTE_LOST, SNAPSHOT_MISSING ->
                 "keep the directory, and start this member with an empty one while all other members are running, as described in"
-                        + " docs/OPERATIONS.md, \"A damaged log\"";
+                        + " docs/MEMBERS.md, \"Lost disks\". A single node needs its backup";
         };
     }
 

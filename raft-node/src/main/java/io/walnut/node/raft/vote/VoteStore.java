@@ -2,7 +2,6 @@ package io.walnut.node.raft.vote;
 
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -202,7 +201,7 @@ public final class VoteStore {
         if (!Files.exists(file)) {
             return null;
         }
-        Optional<VoteTwin> twin = VoteTwin.decode(ByteBuffer.wrap(Files.readAllBytes(file)));
+        Optional<VoteTwin> twin = VoteTwin.decode(DurableFiles.readUnlessNewer(file, VoteTwin.MAGIC));
         return twin.orElseThrow(() ->
                 new StartRefusedException(Reason.VOTE_TWIN_CORRUPT, file, "the checksum does not match the content"));
     }

@@ -25,7 +25,7 @@ import java.util.zip.CRC32C;
  *     copies from damage.
  */
 record VoteTwin(UUID groupId, String peerId, Vote current, Vote previous) {
-    private static final int MAGIC = 0x31545657; // "WVT1"
+    static final int MAGIC = 0x31545657; // "WVT1"
     private static final int MAX_STRING_BYTES = 1024;
 
     ByteBuffer encode() {

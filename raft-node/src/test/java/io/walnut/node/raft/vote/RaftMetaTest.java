@@ -7,8 +7,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -76,7 +80,7 @@ class RaftMetaTest {
         assertThatThrownBy(() -> cluster.start("n1"))
                 .isInstanceOfSatisfying(
                         StartRefusedException.class, e -> assertThat(e.reason()).isEqualTo(Reason.VOTE_LOST))
-                .hasMessageContaining("A damaged log");
+                .hasMessageContaining("Lost disks");
     }
 
     @Test
@@ -88,5 +92,22 @@ class RaftMetaTest {
         cluster.start("n1");
         cluster.submit("more");
         assertThat(cluster.state("n1").texts()).containsExactly("x", "more");
+    }
+
+    @Test
+    void aNewerFormatIsRefusedAsNewerAndLeftAsItIs() throws IOException {
+        for (String name : List.of(PromiseKeeper.FILE_NAME, VoteStore.FILE_NAME)) {
+            Path file = cluster.groupDirectory("n1").resolve(name);
+            byte[] newer = Files.readAllBytes(file);
+            newer[7]++;
+            CRC32C crc = new CRC32C();
+            crc.update(newer, 4, newer.length - 4);
+            ByteBuffer.wrap(newer).order(ByteOrder.LITTLE_ENDIAN).putInt((int) crc.getValue());
+            Files.write(file, newer);
+
+            assertThatThrownBy(() -> cluster.start("n1"))
+                    .hasMessageContaining(name + ": found the newer format 2, expected 1");
+            assertThat(file).hasBinaryContent(newer);
+        }
     }
 }

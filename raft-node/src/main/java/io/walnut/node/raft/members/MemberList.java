@@ -1,0 +1,120 @@
+package io.walnut.node.raft.members;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.server.RaftConfiguration;
+
+/**
+ * The content of a configuration entry. What Ratis has no field for is written as {@code key=value;...} into each peer's admin
+ * address, which Ratis does not use here, but copies into the first entry of every term. Unknown keys are ignored.
+ *
+ * @param index of the entry; -1 for the list in the configuration file
+ * @param history a random id that tells this group from others with the same cluster id; empty in entries of older versions
+ * @param since the index of the first entry with that id
+ * @param solitary whether the group has never had a second member
+ */
+record MemberList(long index, String history, long since, boolean solitary, List<Member> members) {
+    MemberList {
+        members = List.copyOf(members);
+    }
+
+    static MemberList of(RaftConfiguration configuration) {
+        List<Member> members = new ArrayList<>();
+        Map<String, String> notes = Map.of();
+        for (RaftPeerRole role : List.of(RaftPeerRole.LISTENER, RaftPeerRole.FOLLOWER)) {
+            for (RaftPeer peer : configuration.getCurrentPeers(role)) {
+                notes = notes(peer);
+                members.add(new Member(
+                        peer.getId().toString(),
+                        peer.getAddress(),
+                        Objects.requireNonNullElse(peer.getClientAddress(), ""),
+                        role == RaftPeerRole.FOLLOWER ? Member.State.VOTER : learner(notes.getOrDefault("state", "")),
+                        notes.getOrDefault("replaces", ""),
+                        Boolean.parseBoolean(notes.get("ordered"))));
+            }
+        }
+        return new MemberList(
+                configuration.getLogEntryIndex(),
+                notes.getOrDefault("history", ""),
+                Long.parseLong(notes.getOrDefault("since", "0")),
+                Boolean.parseBoolean(notes.get("solitary")),
+                members);
+    }
+
+    private static Member.State learner(String state) {
+        return switch (state) {
+            case "joining" -> Member.State.JOINING;
+            case "drained" -> Member.State.DRAINED;
+            default -> Member.State.LEARNER;
+        };
+    }
+
+    private static Map<String, String> notes(RaftPeer peer) {
+        return Stream.of(Objects.requireNonNullElse(peer.getAdminAddress(), "").split(";", -1))
+                .map(note -> note.split("=", 2))
+                .filter(note -> note.length == 2)
+                .collect(Collectors.toMap(note -> note[0], note -> note[1]));
+    }
+
+    List<RaftPeer> peers() {
+        return members.stream()
+                .map(member -> RaftPeer.newBuilder()
+                        .setId(member.id())
+                        .setAddress(member.peerAddress())
+                        .setClientAddress(member.clientAddress())
+                        .setStartupRole(member.votes() ? RaftPeerRole.FOLLOWER : RaftPeerRole.LISTENER)
+                        .setAdminAddress(String.join(
+                                ";",
+                                "history=" + history,
+                                "since=" + since,
+                                "solitary=" + solitary,
+                                "state=" + member.state().text(),
+                                "replaces=" + member.replaces(),
+                                "ordered=" + member.ordered()))
+                        .build())
+                .toList();
+    }
+
+    /** Returns this list as the content of a new entry. */
+    MemberList at(long newIndex) {
+        return history.isEmpty()
+                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, members.size() == 1, members)
+                : new MemberList(newIndex, history, since, solitary && members.size() == 1, members);
+    }
+
+    Optional<Member> find(String id) {
+        return members.stream().filter(member -> member.id().equals(id)).findFirst();
+    }
+
+    List<String> ids() {
+        return members.stream().map(Member::id).toList();
+    }
+
+    List<String> voters() {
+        return members.stream().filter(Member::votes).map(Member::id).toList();
+    }
+
+    MemberList with(Member changed) {
+        return withMembers(Stream.concat(others(changed.id()), Stream.of(changed)));
+    }
+
+    MemberList without(String id) {
+        return withMembers(others(id).map(member -> member.replaces().equals(id) ? member.replacing("") : member));
+    }
+
+    MemberList withMembers(Stream<Member> changed) {
+        return new MemberList(index, history, since, solitary, changed.toList());
+    }
+
+    private Stream<Member> others(String id) {
+        return members.stream().filter(member -> !member.id().equals(id));
+    }
+}

@@ -1,0 +1,192 @@
+package io.walnut.node.raft.members;
+
+import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.raft.transport.PeerRequests;
+import io.walnut.node.raft.transport.Roster;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.vote.PromiseKeeper;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.LeaderSeam;
+import org.apache.ratis.server.impl.MemberSeam;
+import org.apache.ratis.server.leader.LeaderState;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Who belongs to the group, as this node knows it. Thread-safe. */
+public final class Membership {
+    private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
+
+    private final MemberView view;
+    private final Search search;
+    private final DirectoryGuard guard;
+
+    private volatile Supplier<Optional<String>> health = () -> Optional.of("it is starting");
+    private volatile IntSupplier damagedPlaces = () -> 0;
+    private volatile @Nullable Orders orders;
+
+    // Owned by the thread that calls look().
+    private Map<String, String> addresses = Map.of();
+    private String logged = "";
+
+    /** @param onForeign ends this member, whose directory has turned out to belong to another group */
+    public Membership(
+            String self,
+            List<Peer> peers,
+            Seeds seeds,
+            Path groupDirectory,
+            PromiseKeeper promises,
+            EmptyVoters promoted,
+            Consumer<Throwable> onForeign) {
+        this.view = new MemberView(self, peers, seeds);
+        this.search = new Search(view);
+        this.guard = new DirectoryGuard(view, search, promises, promoted, groupDirectory, onForeign);
+    }
+
+    // ---- state
+
+    /** Returns voters and learners. The latest change may not be committed yet. */
+    public List<Member> members() {
+        return view.latest().members();
+    }
+
+    public Optional<String> clientAddress(String id) {
+        return view.find(id).map(Member::clientAddress).filter(address -> !address.isEmpty());
+    }
+
+    /** Returns the ids of the nodes that may connect to the peer port. */
+    public List<String> contacts() {
+        return view.contacts();
+    }
+
+    /** Says why this node should get no clients because of its place in the group. */
+    public Optional<String> trouble() {
+        return search.trouble()
+                .or(() -> view.latest()
+                        .find(view.self)
+                        .filter(self -> self.state() == Member.State.DRAINED)
+                        .map(self -> "this node is drained; 'walnut cluster promote " + self.id()
+                                + "' puts it back into service"));
+    }
+
+    /** On a ready leader, returns the last entry that each other member is known to have, including learners. */
+    public Map<String, Long> matchIndexes() {
+        return matchIndexes(view.division());
+    }
+
+    static Map<String, Long> matchIndexes(RaftServer.Division division) {
+        Map<String, Long> matches = new HashMap<>();
+        LeaderState leader = LeaderSeam.ready(division);
+        if (leader != null) {
+            LeaderSeam.appenders(leader)
+                    .forEach(sender -> matches.put(
+                            sender.getFollowerId().toString(),
+                            sender.getFollower().getMatchIndex()));
+        }
+        return matches;
+    }
+
+    public Orders orders() {
+        return Objects.requireNonNull(orders);
+    }
+
+    // ---- the start, in this order
+
+    /** Returns the members that count until the log names others. Ratis accepts only a list with this node, or an empty one. */
+    public RaftGroup firstMembers(RaftGroupId id) {
+        return RaftGroup.valueOf(id, view.file.find(view.self).isPresent() ? view.file.peers() : List.of());
+    }
+
+    public Roster roster() {
+        return guard;
+    }
+
+    public List<PeerCall.Interceptor> interceptors() {
+        return List.of(guard, PeerRequests.serve(Report.REQUEST, (_, _) -> report().encode()));
+    }
+
+    public void attach(RaftServer.Division division) {
+        view.attach(division);
+    }
+
+    /**
+     * To be called when the log is open, before the {@link PromiseKeeper} is.
+     *
+     * @return whether there is no other voter that could send lost entries again
+     * @throws StartRefusedException if the directory cannot be trusted
+     */
+    public boolean checkDirectory() throws IOException {
+        return guard.open();
+    }
+
+    /**
+     * @param trouble says why the group should not rely on this member
+     * @param transfer hands leadership to an eligible member, within a time
+     */
+    public void started(
+            Supplier<Optional<String>> trouble, IntSupplier damage, BiConsumer<Duration, Predicate<String>> transfer) {
+        MemberSeam.follow(view.division());
+        health = trouble;
+        damagedPlaces = damage;
+        orders = new Orders(view, this::report, transfer);
+    }
+
+    /** To be called at once, and then every second. Sends nothing while the members and their leader stay the same. */
+    public void look() {
+        try {
+            closeOldConnections();
+            search.look();
+            String trouble = trouble().orElse("");
+            if (!trouble.isEmpty() && !trouble.equals(logged)) {
+                LOG.warn("node={}: {}", view.self, trouble);
+            }
+            logged = trouble;
+            if (view.division().getInfo().isLeaderReady()) {
+                orders().proceed();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (SubmitException | RuntimeException e) { // leadership has moved, or the node is stopping
+            LOG.debug("node={}: cannot attend to the members; retrying", view.self, e);
+        }
+    }
+
+    private void closeOldConnections() {
+        Map<String, String> now = view.contacts().stream()
+                .flatMap(id -> view.find(id).stream())
+                .collect(Collectors.toMap(Member::id, Member::peerAddress));
+        addresses.forEach((id, address) -> {
+            if (!address.equals(now.get(id))) {
+                Roster.disconnect(view.division(), id);
+            }
+        });
+        addresses = now;
+    }
+
+    private Report report() {
+        boolean founded = view.committed() >= 0; // first, so that the configuration is one of the log then
+        return new Report(
+                view.division().getRaftConf(),
+                founded,
+                damagedPlaces.getAsInt() > 0,
+                health.get().or(search::trouble).orElse(""));
+    }
+}

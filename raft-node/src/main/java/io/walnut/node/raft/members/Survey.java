@@ -1,0 +1,64 @@
+package io.walnut.node.raft.members;
+
+import io.walnut.node.raft.transport.PeerRequests;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+
+/**
+ * The answers of several nodes, by id.
+ *
+ * @param failures why the other nodes gave none
+ */
+record Survey(Map<String, Report> reports, Map<String, String> failures) {
+    static final Duration PATIENCE = Duration.ofSeconds(2);
+
+    /** Asks the nodes, except for this one, at the same time. */
+    static Survey of(MemberView view, List<String> ids) throws InterruptedException {
+        Map<String, CompletableFuture<ByteString>> asked = new TreeMap<>();
+        ids.stream()
+                .filter(id -> !id.equals(view.self))
+                .forEach(id -> asked.put(id, PeerRequests.call(view.division(), id, Report.REQUEST, ByteString.EMPTY)));
+        Survey survey = new Survey(new TreeMap<>(), new TreeMap<>());
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        for (var each : asked.entrySet()) {
+            try {
+                Report report = Report.decode(each.getValue().get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS));
+                if (report.founded()
+                        && view.isForeign(MemberList.of(report.configuration()).history())) {
+                    throw new IOException("its data directory belongs to another cluster with the same cluster.id");
+                }
+                survey.reports.put(each.getKey(), report);
+            } catch (TimeoutException e) {
+                survey.failures.put(each.getKey(), "no answer within " + PATIENCE.toSeconds() + " s");
+            } catch (IOException | ExecutionException e) {
+                Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+                survey.failures.put(
+                        each.getKey(),
+                        cause instanceof ConnectException ? "connection refused" : String.valueOf(cause.getMessage()));
+            }
+        }
+        return survey;
+    }
+
+    /** Whether the node runs a version that refuses the lane or the request. */
+    boolean isOlder(String id) {
+        String failure = failures.getOrDefault(id, "");
+        return failure.contains("is not the greeting") || failure.contains("does not know this request");
+    }
+
+    /** Whether a node has refused the connection, as one with TLS does unless the caller is a member. */
+    boolean wasTurnedAway() {
+        return failures.values().stream()
+                .anyMatch(failure -> failure.startsWith("refused") && failure.contains("is not a member"));
+    }
+}

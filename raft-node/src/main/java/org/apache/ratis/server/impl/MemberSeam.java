@@ -1,0 +1,207 @@
+package org.apache.ratis.server.impl;
+
+import java.io.IOException;
+import java.lang.invoke.MethodHandle;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogEntryHeader;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
+
+/** Changes the members of a group by one voter at a time, instead of Ratis's joint configurations. See ADR 29. */
+public final class MemberSeam {
+    private static final MethodHandle ADD_SENDERS =
+            find("addSenders", MethodType.methodType(Collection.class, Collection.class, long.class, boolean.class));
+    private static final MethodHandle STOP_SENDERS =
+            find("stopAndRemoveSenders", MethodType.methodType(void.class, Collection.class));
+
+    private MemberSeam() {}
+
+    private static MethodHandle find(String name, MethodType type) {
+        try {
+            return MethodHandles.privateLookupIn(LeaderStateImpl.class, MethodHandles.lookup())
+                    .findVirtual(LeaderStateImpl.class, name, type);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(
+                    "this version of Ratis has no LeaderStateImpl." + name + "(); Walnut needs Ratis 3.3.0", e);
+        }
+    }
+
+    private static Object invoke(MethodHandle method, Object... arguments) {
+        try {
+            return method.invokeWithArguments(arguments);
+        } catch (RuntimeException | Error e) {
+            throw e;
+        } catch (Throwable e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /**
+     * Appends a configuration, which counts at once. Call {@link #sendToLearners} when it is committed.
+     *
+     * @param replaced the index of the configuration that the new one was derived from
+     * @param members creates the members, given the index of the entry; learners have the startup role of listeners
+     * @return false if this member does not lead, or if that configuration is not both the latest and committed
+     */
+    public static boolean change(RaftServer.Division division, long replaced, LongFunction<List<RaftPeer>> members) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        return Applier.appending(server, () -> {
+            synchronized (server) {
+                LeaderStateImpl leader = settledLeader(server);
+                if (leader == null
+                        || server.isSteppingDown()
+                        || server.getRaftConf().getLogEntryIndex() != replaced) {
+                    return false;
+                }
+                long index = server.getRaftLog().getNextIndex();
+                Map<Boolean, List<RaftPeer>> byVote = members.apply(index).stream()
+                        .collect(Collectors.partitioningBy(peer -> peer.getStartupRole() == RaftPeerRole.FOLLOWER));
+                append(
+                        server,
+                        leader,
+                        RaftConfigurationImpl.newBuilder()
+                                .setConf(byVote.get(true), byVote.get(false))
+                                .setLogEntryIndex(index)
+                                .build());
+                return true;
+            }
+        });
+    }
+
+    /** Until a leader has committed an entry of its term, a change by its predecessor may still compete with its own. */
+    private static @Nullable LeaderStateImpl settledLeader(RaftServerImpl server) {
+        return server.getState().isConfCommitted() ? (LeaderStateImpl) LeaderSeam.ready(server) : null;
+    }
+
+    private static void append(RaftServerImpl server, LeaderStateImpl leader, RaftConfigurationImpl next) {
+        RaftConfigurationImpl now = server.getRaftConf();
+        List<RaftPeerId> changed = Stream.concat(now.getCurrentPeers().stream(), next.getCurrentPeers().stream())
+                .map(RaftPeer::getId)
+                .filter(id -> now.containsInConf(id) != next.containsInConf(id))
+                .toList();
+        // Ratis leaves a voter without a sender out of the majority. The leader itself has none either.
+        if (changed.size() > 1
+                || changed.stream().anyMatch(id -> leader.getLogAppender(id).isEmpty())) {
+            throw new IllegalArgumentException("only one follower can gain or lose its vote at a time, not " + changed);
+        }
+        // A member that loses its vote must not be the only one with this entry: it would neither stand nor support
+        // another.
+        invoke(
+                STOP_SENDERS,
+                leader,
+                leader.getLogAppenders()
+                        .filter(sender -> !next.containsInConf(sender.getFollowerId()))
+                        .filter(sender -> changed.contains(sender.getFollowerId())
+                                || !next.containsInConf(sender.getFollowerId(), RaftPeerRole.LISTENER))
+                        .toList());
+        server.getRaftLog().append(leader.getCurrentTerm(), next);
+        server.getState().setRaftConf(next);
+        leader.notifySenders();
+    }
+
+    /** Has a leader send entries to all learners of a committed configuration. */
+    public static void sendToLearners(RaftServer.Division division) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        synchronized (server) {
+            LeaderStateImpl leader = settledLeader(server);
+            if (leader != null) {
+                List<RaftPeer> missing = server.getRaftConf().getAllPeers(RaftPeerRole.LISTENER).stream()
+                        .filter(peer -> leader.getLogAppender(peer.getId()).isEmpty())
+                        .toList();
+                ((Collection<?>) invoke(
+                                ADD_SENDERS,
+                                leader,
+                                missing,
+                                server.getRaftLog().getNextIndex(),
+                                true))
+                        .forEach(sender -> ((LogAppender) sender).start());
+            }
+        }
+    }
+
+    /** Runs a learner as a follower. Ratis's listener would refuse a vote that is needed before it has heard of its promotion. */
+    public static void follow(RaftServer.Division division) {
+        RaftServerImpl server = (RaftServerImpl) division;
+        synchronized (server) {
+            if (server.getInfo().isListener()) {
+                server.getRole().transitionRole(RaftPeerRole.FOLLOWER);
+            }
+        }
+    }
+
+    /**
+     * Votes for a candidate with a newer log, whose promotion this member has missed. Ratis refuses such candidates, which can
+     * leave a running majority without a leader.
+     *
+     * @return null if Ratis is to answer
+     */
+    public static @Nullable RequestVoteReplyProto voteForNewVoter(
+            RaftServer.Division division, RequestVoteRequestProto request) throws IOException {
+        RaftServerImpl server = (RaftServerImpl) division;
+        RaftPeerId candidate = RaftPeerId.valueOf(request.getServerRequest().getRequestorId());
+        synchronized (server) {
+            ServerState state = server.getState();
+            if (!server.isRunning()
+                    || server.getRaftConf().containsInConf(candidate)
+                    || state.getLeaderId() != null
+                    || (!request.getPreVote() && request.getCandidateTerm() <= state.getCurrentTerm())
+                    || ServerState.compareLog(state.getLastEntry(), TermIndex.valueOf(request.getCandidateLastEntry()))
+                            >= 0) {
+                return null;
+            }
+            if (!request.getPreVote()) {
+                var _ = server.changeToFollowerAndPersistMetadata(request.getCandidateTerm(), true, "a new voter");
+                state.grantVote(candidate);
+                state.persistMetadata();
+            }
+            return ServerProtoUtils.toRequestVoteReplyProto(
+                    candidate,
+                    server.getMemberId(),
+                    true,
+                    state.getCurrentTerm(),
+                    false,
+                    state.getLastEntry(),
+                    request.getServerRequest().getCallId());
+        }
+    }
+
+    /**
+     * Takes the configurations from the log again. Ratis forgets those after the first entry of a request, even if the request
+     * is a repeated one that truncates nothing. To be called in the thread that appends.
+     *
+     * @param first the index of the first entry of the request
+     * @param latest the index of the configuration before the request
+     */
+    public static void keepConfigurations(RaftServer.Division division, long first, long latest) throws IOException {
+        RaftServerImpl server = (RaftServerImpl) division;
+        RaftLog log = server.getRaftLog();
+        synchronized (server) {
+            long from = Math.max(server.getRaftConf().getLogEntryIndex() + 1, log.getStartIndex());
+            for (long index = Math.max(first, from); index <= latest && index < log.getNextIndex(); index++) {
+                LogEntryHeader[] header = log.getEntries(index, index + 1);
+                if (header != null
+                        && header.length > 0
+                        && header[0].getLogEntryBodyCase() == LogEntryProto.LogEntryBodyCase.CONFIGURATIONENTRY) {
+                    server.getState().setRaftConf(LogProtoUtils.toRaftConfiguration(log.get(index)));
+                }
+            }
+        }
+    }
+}

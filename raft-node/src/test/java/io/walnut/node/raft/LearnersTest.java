@@ -1,0 +1,154 @@
+package io.walnut.node.raft;
+
+import static io.walnut.node.raft.LoopbackCluster.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.node.raft.members.Orders;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BiPredicate;
+import org.apache.ratis.client.impl.ClientProtoUtils;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.ElectionPause;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What learners count for, and changes of the members that reach only some of them. */
+class LearnersTest {
+    @TempDir
+    Path directory;
+
+    private volatile BiPredicate<String, PeerCall> lost = (_, _) -> false;
+
+    private LoopbackCluster start(int members) throws IOException {
+        LoopbackCluster cluster = LoopbackCluster.started(
+                directory,
+                members,
+                options -> options.withPeerCalls(List.of((call, next) -> lost.test(options.nodeId(), call)
+                        ? CompletableFuture.failedFuture(new IOException("lost"))
+                        : next.handle(call))));
+        cluster.submit("first");
+        cluster.awaitEqual();
+        return cluster;
+    }
+
+    private static Orders orders(LoopbackCluster cluster) {
+        return cluster.node(cluster.awaitLeader()).membership().orders();
+    }
+
+    /** Repeats an order until the node knows of that many voters. On a busy machine, a member may seem to lag. */
+    private static void order(RaftGroupNode node, int voters, Callable<?> order) {
+        await(voters + " voters", () -> {
+            FutureTask<?> attempt = new FutureTask<>(order);
+            Thread.startVirtualThread(attempt);
+            await("an answer", () -> attempt.isDone() || voters(node) == voters);
+            return voters(node) == voters;
+        });
+    }
+
+    private static int voters(RaftGroupNode node) {
+        return node.division().getRaftConf().getCurrentPeers().size();
+    }
+
+    @Test
+    void aLearnerNeitherCommitsNorConfirmsReadsNorIsASuccessor() throws Exception {
+        try (LoopbackCluster cluster = start(3)) {
+            RaftGroupNode leader = cluster.node(cluster.awaitLeader());
+            String learner = cluster.aFollower();
+            order(cluster.node(learner), 2, () -> orders(cluster).drain(learner));
+            assertThat(leader.status().matchIndexes()).hasSize(1).doesNotContainKey(learner);
+            cluster.stop(leader.status().matchIndexes().keySet().iterator().next());
+
+            var read = leader.readBarrier();
+            var append = leader.submit(UTF_8.encode("on two of three"));
+            long last = leader.status().lastIndex();
+            await("the learner's copy", () -> cluster.node(learner).status().durableIndex() >= last);
+
+            assertThatThrownBy(() -> append.get(300, TimeUnit.MILLISECONDS))
+                    .isInstanceOfAny(TimeoutException.class, ExecutionException.class);
+            assertThat(read.state()).isNotEqualTo(Future.State.SUCCESS);
+        }
+    }
+
+    @Test
+    void aLearnerThatMissedItsPromotionStillVotes() throws Exception {
+        try (LoopbackCluster cluster = start(2)) {
+            String leader = cluster.awaitLeader();
+            String learner = cluster.aFollower();
+            order(cluster.node(learner), 1, () -> orders(cluster).drain(learner));
+            lost = (_, call) -> hasConfiguration(call, 2);
+            order(cluster.node(leader), 2, () -> orders(cluster).promote(learner));
+            cluster.stop(leader);
+            cluster.stop(learner);
+            lost = (_, _) -> false;
+
+            assertThat(voters(cluster.start(learner))).isEqualTo(1);
+            assertThat(voters(cluster.start(leader))).isEqualTo(2);
+            ElectionPause.standNow(cluster.node(leader).division(), Duration.ZERO);
+            cluster.submit("second");
+        }
+    }
+
+    @Test
+    void aMemberThatMissedAPromotionVotesForTheNewVoter() throws Exception {
+        try (LoopbackCluster cluster = start(3)) {
+            String leader = cluster.awaitLeader();
+            String learner = cluster.aFollower();
+            order(cluster.node(learner), 2, () -> orders(cluster).drain(learner));
+            lost = (to, call) -> !to.equals(learner) && call.from().equals(leader) && hasConfiguration(call, 3);
+            order(cluster.node(learner), 3, () -> orders(cluster).promote(learner));
+            cluster.stop(leader);
+
+            assertThat(cluster.awaitLeader()).isEqualTo(learner);
+        }
+    }
+
+    @Test
+    void aRepeatedRequestDoesNotUndoALaterChange() throws Exception {
+        try (LoopbackCluster cluster = start(2)) {
+            RaftServer.Division leader = cluster.node(cluster.awaitLeader()).division();
+            RaftGroupNode follower = cluster.node(cluster.aFollower());
+            lost = (_, call) ->
+                    !(call.request() instanceof AppendEntriesRequestProto request && request.getLeaderTerm() == 100);
+            var request = AppendEntriesRequestProto.newBuilder()
+                    .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(
+                            leader.getMemberId(), follower.division().getId()))
+                    .setLeaderTerm(100);
+            leader.getRaftServer().getServerRpc().appendEntries(request.build());
+            TermIndex last = follower.division().getRaftLog().getLastEntryTermIndex();
+            request.setPreviousLog(last.toProto());
+            var early = request.addEntries(
+                            LogProtoUtils.toLogEntryProto(leader.getRaftConf(), 100L, last.getIndex() + 1))
+                    .build();
+            var both = request.addEntries(
+                            LogProtoUtils.toLogEntryProto(leader.getRaftConf(), 100L, last.getIndex() + 2))
+                    .build();
+
+            leader.getRaftServer().getServerRpc().appendEntries(both);
+            leader.getRaftServer().getServerRpc().appendEntries(early);
+
+            assertThat(follower.division().getRaftConf().getLogEntryIndex()).isEqualTo(last.getIndex() + 2);
+        }
+    }
+
+    private static boolean hasConfiguration(PeerCall call, int voters) {
+        return call.request() instanceof AppendEntriesRequestProto request
+                && request.getEntriesList().stream()
+                        .anyMatch(entry -> entry.getConfigurationEntry().getPeersCount() == voters);
+    }
+}

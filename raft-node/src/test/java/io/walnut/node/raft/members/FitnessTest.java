@@ -1,0 +1,62 @@
+package io.walnut.node.raft.members;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class FitnessTest {
+    private static final MemberList THREE =
+            new MemberList(1, "history", 0, false, List.of(member("a"), member("b"), member("c")));
+
+    private static Member member(String id) {
+        return new Member(id, id + ":1", id + ":2", Member.State.VOTER, "", false);
+    }
+
+    private static Fitness lagging(String... ids) {
+        return Fitness.of(new Survey(Map.of(), Map.of()), Set.of(ids));
+    }
+
+    @Test
+    void aMemberThatLagsCanBeRemovedOrReplacedButNoOther() throws OrderRefusedException {
+        lagging("c").requireSafe(THREE, THREE.without("c"));
+        lagging("c").requireSafe(THREE, THREE.with(member("d")));
+        assertThatThrownBy(() -> lagging("c").requireSafe(THREE, THREE.without("b")))
+                .hasMessageContaining("1 of 2 voters");
+    }
+
+    @Test
+    void aLearnerThatLagsGetsNoVote() throws OrderRefusedException {
+        MemberList withLearner = THREE.with(member("d").as(Member.State.JOINING));
+        lagging("c", "d").requireSafe(THREE, withLearner);
+        assertThatThrownBy(() -> lagging("d").requireSafe(withLearner, THREE.with(member("d"))))
+                .hasMessageContaining("d has not caught up");
+    }
+
+    @Test
+    void aVoterThatTheMajorityNeedsKeepsItsAddress() throws OrderRefusedException {
+        MemberList moved = THREE.with(member("b").atAddressesOf(member("elsewhere")));
+        lagging("b").requireSafe(THREE, moved);
+        assertThatThrownBy(() -> lagging("c").requireSafe(THREE, moved)).hasMessageContaining("b may not answer");
+    }
+
+    @Test
+    void theLastUndamagedMemberStaysEvenIfItIsALearner() {
+        Fitness fitness = new Fitness(Map.of("a", "is damaged", "b", "is damaged"), Set.of("a", "b"), Set.of());
+        assertThatThrownBy(
+                        () -> fitness.requireSafe(THREE.with(member("c").as(Member.State.LEARNER)), THREE.without("c")))
+                .hasMessageContaining("last good copy");
+    }
+
+    @Test
+    void aMemberOfAnOlderVersionBlocksEveryChangeButItsRemoval() throws OrderRefusedException {
+        Fitness fitness = Fitness.of(
+                new Survey(Map.of(), Map.of("c", "refused: the first message is not the greeting of a Walnut node")),
+                Set.of());
+        fitness.requireSafe(THREE, THREE.without("c"));
+        assertThatThrownBy(() -> fitness.requireSafe(THREE, THREE.without("b")))
+                .hasMessageContaining("upgrade all members");
+    }
+}
