@@ -90,7 +90,7 @@ public final class ClusterMembers {
         return members(admin.call(MemberServiceGrpc.getDrainMemberMethod(), named(id)));
     }
 
-    /** @param id the next leader, or empty for any healthy voter but the present leader */
+    /** Moves leadership to this member, or with an empty id to any other healthy voter. */
     public List<Member> transferLeader(String id) {
         TransferLeaderRequest.Builder request =
                 TransferLeaderRequest.newBuilder().setId(id);

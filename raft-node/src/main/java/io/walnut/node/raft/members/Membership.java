@@ -138,6 +138,8 @@ public final class Membership {
     }
 
     /**
+     * To be called when Ratis runs.
+     *
      * @param trouble says why the group should not rely on this member
      * @param transfer hands leadership to an eligible member, within a time
      */

@@ -77,7 +77,7 @@ public final class MemberSeam {
                         server,
                         leader,
                         RaftConfigurationImpl.newBuilder()
-                                .setConf(byVote.get(true), byVote.get(false))
+                                .setConf(byVote.getOrDefault(true, List.of()), byVote.getOrDefault(false, List.of()))
                                 .setLogEntryIndex(index)
                                 .build());
                 return true;
