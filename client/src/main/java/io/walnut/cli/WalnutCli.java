@@ -51,7 +51,7 @@ public final class WalnutCli {
         CommandLine walnut = new CommandLine(new Top());
         CommandLine bench = new CommandLine(new BenchCommand());
         CommandLine cluster = new CommandLine(new ClusterCommand());
-        cluster.addSubcommand(new ClusterCommand.Status(terminal));
+        ClusterCommand.verbs(terminal).forEach(cluster::addSubcommand);
         walnut.addSubcommand(new CommandLine(new LogCommand())
                         .addSubcommand(new LogCommand.Create(terminal))
                         .addSubcommand(new LogCommand.Ls(terminal))

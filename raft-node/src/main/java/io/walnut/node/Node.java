@@ -3,6 +3,7 @@ package io.walnut.node;
 import io.walnut.cli.Build;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.config.PeerConfig;
 import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
 import io.walnut.node.metrics.NodeMetrics;
@@ -10,6 +11,7 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RaftStatus;
 import io.walnut.node.raft.health.Alarm;
+import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
@@ -32,6 +34,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -226,6 +229,12 @@ public final class Node implements AutoCloseable {
                                         peer.peer().port()))
                                 .toList(),
                         raftDirectory)
+                .withSeeds(new Seeds(
+                        config.peers().stream()
+                                .collect(Collectors.toMap(
+                                        PeerConfig::id, peer -> peer.client().toString())),
+                        config.joins(),
+                        config.overrideAddresses()))
                 .withBindHost(config.bindHost())
                 .withListenPort(config.ports().peer())
                 .withElectionTimeout(config.electionTimeout())

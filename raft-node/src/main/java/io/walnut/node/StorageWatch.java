@@ -2,10 +2,12 @@ package io.walnut.node;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerNote;
 import io.walnut.node.rpc.GroupLogs;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -35,7 +37,7 @@ final class StorageWatch implements AutoCloseable {
     private final RaftGroupNode group;
     private final GroupLogs logs;
     private final StateUpgrade upgrade;
-    private final int members;
+    private final String nodeId;
     private final ScheduledExecutorService timer;
 
     // Owned by decide(), which runs in one thread at a time.
@@ -44,8 +46,8 @@ final class StorageWatch implements AutoCloseable {
     StorageWatch(RaftGroupNode group, GroupLogs logs, NodeConfig config) {
         this.group = group;
         this.logs = logs;
-        this.upgrade = new StateUpgrade(logs, config.peers().size() - 1);
-        this.members = config.peers().size();
+        this.upgrade = new StateUpgrade(logs);
+        this.nodeId = config.nodeId();
         this.timer = Executors.newSingleThreadScheduledExecutor(
                 Thread.ofPlatform().daemon().name("storage-watch").factory());
         every(EVERY, this::decide);
@@ -72,7 +74,14 @@ final class StorageWatch implements AutoCloseable {
         }
         Map<String, FollowerNote> followers = group.followers();
         followers.forEach((id, note) -> upgrade.heard(id, note.stateVersion()));
-        upgrade.decide();
+        upgrade.decide(group.members().stream()
+                .map(Member::id)
+                .filter(id -> !id.equals(nodeId))
+                .toList());
+        List<String> voters =
+                group.members().stream().filter(Member::votes).map(Member::id).toList();
+        followers.keySet().retainAll(voters);
+        int members = voters.size();
         boolean self = group.storageFull().isPresent();
         var withoutRoom = new ArrayList<String>();
         var withRoom = new ArrayList<String>();

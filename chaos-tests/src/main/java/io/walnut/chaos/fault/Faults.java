@@ -42,7 +42,8 @@ public final class Faults {
                         SystemCallFault.all(),
                         LimitFault.all(),
                         TrafficFault.all(),
-                        ClockFault.all())
+                        ClockFault.all(),
+                        MembershipFault.all())
                 .flatMap(List::stream)
                 .toList();
     }

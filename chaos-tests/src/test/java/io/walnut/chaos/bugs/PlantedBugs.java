@@ -211,6 +211,11 @@ final class PlantedBugs {
                         "directory-not-synced-for-a-vote",
                         POWER_CUT_ALL,
                         suite("raft-node", "io.walnut.node.raft.vote.DurableFilesTest")),
+                bug(
+                        "empty-disk-votes",
+                        FaultClass.DISK_LOST,
+                        suite("raft-node", "io.walnut.node.raft.ForgetfulDiskTest")),
+                bug("majority-not-checked", FaultClass.MEMBERSHIP, suite("raft-node", "io.walnut.node.MembershipTest")),
                 bug("full-disk-acknowledged", DISK_FULL, raftLog),
                 bug("async-flush", SYNC_ERROR, raftLog),
                 bug(

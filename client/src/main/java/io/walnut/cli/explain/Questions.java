@@ -18,12 +18,13 @@ public final class Questions {
     public static Answer whyNoLeader(ClusterView now) {
         List<String> reasons = new ArrayList<>();
         now.ids().forEach(id -> reasons.addAll(now.troubles(id)));
-        if (now.answers().size() < now.majority()) {
+        long running = now.voters().stream().filter(now.answers()::containsKey).count();
+        if (running < now.majority()) {
             reasons.add("start the missing members, or check the network to them");
             return new Answer(
                     false,
-                    "a leader needs " + now.majority() + " of " + now.ids().size() + " members, but only "
-                            + now.answers().size() + " answered",
+                    "a leader needs " + now.majority() + " of " + now.voters().size() + " members, but only " + running
+                            + " answered",
                     reasons);
         }
         Optional<ClusterStatus> leader = now.leader();
@@ -61,6 +62,9 @@ public final class Questions {
             return cluster;
         }
         List<String> reasons = obstacles(before, now, id);
+        if (!now.voters().contains(id)) {
+            reasons.add(id + " is a learner; see 'walnut cluster members'");
+        }
         if (reasons.isEmpty()) {
             reasons.add("nothing is wrong with " + id
                     + "; a leader stays until it stops, fails or has trouble with its disk");
@@ -86,7 +90,7 @@ public final class Questions {
     public static Answer canStop(ClusterView before, ClusterView now, List<String> ids) {
         List<String> reasons = new ArrayList<>();
         int healthy = 0;
-        for (String id : now.ids()) {
+        for (String id : now.voters()) {
             if (!ids.contains(id)) {
                 List<String> obstacles = obstacles(before, now, id);
                 healthy += obstacles.isEmpty() ? 1 : 0;
@@ -107,7 +111,7 @@ public final class Questions {
         return new Answer(
                 ok,
                 (ok ? "yes" : "no") + ": stopping " + String.join(", ", ids) + " leaves " + healthy + " of "
-                        + now.ids().size() + " members healthy, and appends need " + now.majority(),
+                        + now.voters().size() + " members healthy, and appends need " + now.majority(),
                 reasons);
     }
 

@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
 import io.walnut.node.raft.state.AppliedSignal;
@@ -48,7 +49,7 @@ final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
 
     /** One thread per task, because a disk that hangs can hold one for any time. */
-    private static final int TIMERS = 8;
+    private static final int TIMERS = 9;
 
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Duration WHEN_IDLE = Duration.ofMillis(250);
@@ -69,6 +70,15 @@ final class GroupStart {
         WalnutStateMachine stateMachine = new WalnutStateMachine(
                 state, directory, options.wal().withObserver(alarms.syncs), applied, watchdog::fail);
         EmptyVoters votes = new EmptyVoters();
+        Membership members = new Membership(
+                options.nodeId(),
+                options.peers(),
+                options.seeds(),
+                directory,
+                stateMachine.promises(),
+                votes,
+                watchdog::fail);
+        stateMachine.checkDirectoryWith(members);
         DiskRoom room = new DiskRoom(
                 options.nodeId(),
                 Files.createDirectories(options.directory()),
@@ -77,10 +87,10 @@ final class GroupStart {
         RaftGroupId groupId = RaftGroupId.valueOf(options.groupId());
         RaftServer server = RaftServer.newBuilder()
                 .setServerId(RaftPeerId.valueOf(options.nodeId()))
-                .setGroup(group(options, groupId))
+                .setGroup(members.firstMembers(groupId))
                 .setProperties(RaftKeys.of(options))
                 .setParameters(
-                        transport(options, stateMachine, alarms, votes, room).parameters())
+                        transport(options, stateMachine, alarms, votes, room, members).parameters())
                 .setStateMachine(stateMachine)
                 .setOption(RaftStorage.StartupOption.RECOVER)
                 .build();
@@ -93,14 +103,22 @@ final class GroupStart {
         try {
             RaftServer.Division division = server.getDivision(groupId);
             stateMachine.onChange(new CommitMarks(division, timer)::applied);
+            members.attach(division);
+            options.guard().admit(members::contacts);
             server.start();
             if (!(division.getRaftLog() instanceof WalRaftLog) && !WalnutStateMachine.usesStockLog()) {
                 throw new IllegalStateException("the division runs on "
                         + division.getRaftLog().getClass().getName() + ", not on our log");
             }
             RaftGroupNode node =
-                    new RaftGroupNode(options, server, division, stateMachine, applied, timer, alarms, watchdog, room);
-            votes.watch(division, directory);
+                    new RaftGroupNode(options, server, division, stateMachine, applied, timer, alarms, watchdog, room, members);
+            members.started(
+                    () -> node.missingEntries().or(node::storageFull).or(node::slowDisk),
+                    node::damagedPlaces,
+                    node::transferLeadership);
+            if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
+                Future<?> _ = timer.scheduleWithFixedDelay(members::look, 0, 1, TimeUnit.SECONDS);
+            }
             every(timer, SECOND, () -> {
                 node.snapshots().sweep();
                 node.snapshotTimer().check();
@@ -125,9 +143,14 @@ final class GroupStart {
     }
 
     private static WalnutRpc.Setup transport(
-            RaftOptions options, WalnutStateMachine stateMachine, AlarmWatch alarms, EmptyVoters votes, DiskRoom room) {
+            RaftOptions options,
+            WalnutStateMachine stateMachine, AlarmWatch alarms,
+            EmptyVoters votes,
+            DiskRoom room,
+            Membership members) {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
+        interceptors.addAll(members.interceptors());
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
@@ -142,7 +165,10 @@ final class GroupStart {
                         : new InetSocketAddress(options.bindHost(), port),
                 options.guard(),
                 interceptors,
-                votes);
+                // Ratis would close a removed member. It keeps running, says why it is not ready, and can be added
+                // again.
+                vote -> votes.apply(vote).toBuilder().clearShouldShutdown().build(),
+                members.roster());
     }
 
     private static void every(ScheduledExecutorService timer, Duration period, Runnable task) {

@@ -5,6 +5,8 @@ import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.members.Member;
+import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
@@ -56,6 +58,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
     private final DiskRoom room;
+    private final Membership membership;
     private final MemberWatch watch;
     private final AlarmWatch alarms;
 
@@ -73,7 +76,8 @@ public final class RaftGroupNode implements AutoCloseable {
             ScheduledExecutorService timer,
             AlarmWatch alarms,
             Watchdog watchdog,
-            DiskRoom room) {
+            DiskRoom room,
+            Membership membership) {
         this.options = options;
         this.server = server;
         this.division = division;
@@ -83,6 +87,7 @@ public final class RaftGroupNode implements AutoCloseable {
         this.alarms = alarms;
         this.watchdog = watchdog;
         this.room = room;
+        this.membership = membership;
         this.requests = new GroupRequests(options, division, applied, () -> watchdog.hasFailed() || closed.get());
         this.leadership = new Leadership(server, division);
         this.snapshots = new GroupSnapshots(division, stateMachine, room);
@@ -218,13 +223,22 @@ public final class RaftGroupNode implements AutoCloseable {
             return List.of("this node waits for the promoted records; a member that has them must be running");
         }
         Optional<String> late = info.getLeaderId() == null ? Optional.empty() : stale().map(why -> "this node " + why);
-        return Stream.concat(missingEntries().stream(), slowDisk().or(() -> late).stream())
+        return Stream.concat(membership.trouble().or(this::missingEntries).stream(), slowDisk().or(() -> late).stream())
                 .toList();
     }
 
     /** Whether this member leads and has applied everything of earlier terms, so that it accepts commands. */
     public boolean isReadyLeader() {
         return division.getInfo().isLeaderReady();
+    }
+
+    /** Voters and learners, as far as this node knows. Cheap. */
+    public List<Member> members() {
+        return membership.members();
+    }
+
+    public Membership membership() {
+        return membership;
     }
 
     /** Peer id of the leader that this member knows. Cheap. */

@@ -4,6 +4,7 @@ import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.AppliedSignal;
@@ -71,6 +72,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     private final PromiseKeeper promises;
     private volatile LongConsumer onChange = _ -> {};
     private volatile @Nullable Wal wal;
+    private volatile @Nullable Membership membership;
     private volatile @Nullable WalSize walSize;
     private volatile RaftServer.@Nullable Division stockLog;
 
@@ -126,7 +128,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
 
     private void keepPromises(RaftServer.Division division) throws IOException {
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
-        boolean alone = division.getGroup().getPeers().size() == 1;
+        boolean alone = Objects.requireNonNull(membership).checkDirectory();
         promises.open(log.promisedEntries(), alone, allowed -> ElectionPause.set(division, allowed));
         log.promisedEntries().keptBy(promises);
     }
@@ -213,6 +215,10 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
                 .toByteString()
                 .asReadOnlyByteBuffer();
         onChange.accept(index);
+    }
+
+    void checkDirectoryWith(Membership members) {
+        membership = members;
     }
 
     /** Sets what is called with the index of each applied command and configuration. */

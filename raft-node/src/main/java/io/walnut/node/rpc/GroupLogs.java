@@ -67,7 +67,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         this.metrics = metrics;
         this.clock = clock;
         this.startedMs = clock.millis();
-        this.errors = new Errors(id -> clientAddress(config, id));
+        this.errors = new Errors(group.membership()::clientAddress);
         this.batcher = new AppendBatcher<>(
                 new Entries(),
                 new AppendBatcher.Bounds(
@@ -141,7 +141,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
                     .setEndOffset(failure.endOffset)
                     .setDamage(Damage.newBuilder()
                             .setNodeId(config.nodeId())
-                            .setMembers(config.peers().size()));
+                            .setMembers(group.members().size()));
         }
         return new RequestException(detail.build());
     }

@@ -49,7 +49,9 @@ public final class RpcServer implements AutoCloseable {
             @Nullable ClientPort port,
             @Nullable RaftGroupNode group) {
         this.port = port;
-        Errors errors = new Errors(id -> GroupLogs.clientAddress(config, id));
+        Errors errors = new Errors(id -> group == null
+                ? GroupLogs.clientAddress(config, id)
+                : group.membership().clientAddress(id));
         Quotas quotas = new Quotas(config.quota(), metrics);
         boolean hasSockets = port != null;
         this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);

@@ -16,6 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +30,7 @@ public final class Guard implements AutoCloseable {
 
     final InstantSource clock;
     private final String nodeId;
-    private final List<String> members;
+    private volatile Supplier<List<String>> members;
     private final @Nullable Reloading<Certificates> certificates;
     private final @Nullable Reloading<AccessRules> rules;
     private final AuditLog audit;
@@ -48,7 +49,7 @@ public final class Guard implements AutoCloseable {
             Counter refusals,
             InstantSource clock) {
         this.nodeId = nodeId;
-        this.members = members;
+        this.members = () -> members;
         this.certificates = certificates;
         this.rules = rules;
         this.audit = audit;
@@ -212,16 +213,19 @@ public final class Guard implements AutoCloseable {
                 this, certified, authorization.substring(BEARER.length()).strip());
     }
 
+    /** Takes the ids of the members from the running group instead of the configuration. */
+    public void admit(Supplier<List<String>> current) {
+        members = current;
+    }
+
     /** Throws unless the owner of a certificate is the member with this id. */
     public void requireMember(Principal certified, String id) throws RefusedException {
         if (usesTls()) {
             Certificates.requireNode(certified, id);
             rules().requireNotRevoked(new Principal(Principal.Role.PEER, id));
-            if (!members.contains(id)) {
+            if (!members.get().contains(id)) {
                 throw new RefusedException(
-                        certified,
-                        RefusedException.quoted(id) + " is not a member; expected one of " + members
-                                + " from cluster.peers");
+                        certified, RefusedException.quoted(id) + " is not a member; expected one of " + members.get());
             }
         }
     }

@@ -16,10 +16,12 @@ import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.LeaderSeam;
+import org.apache.ratis.server.impl.MemberSeam;
 import org.apache.ratis.server.impl.SteadyFollower;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.JavaUtils;
@@ -30,8 +32,10 @@ final class PeerService implements PeerCall.Handler {
     private final RaftServer server;
     private final Loop storing;
     private final ReadConfirmations reads;
+    private final Roster roster;
 
-    PeerService(RaftServer server, Loop storing, ReadConfirmations reads) {
+    PeerService(RaftServer server, Loop storing, ReadConfirmations reads, Roster roster) {
+        this.roster = roster;
         this.server = server;
         this.storing = storing;
         this.reads = reads;
@@ -46,7 +50,12 @@ final class PeerService implements PeerCall.Handler {
         try {
             return switch (call.request()) {
                 case AppendEntriesRequestProto entries -> append(entries);
-                case RequestVoteRequestProto vote -> CompletableFuture.completedFuture(server.requestVote(vote));
+                case RequestVoteRequestProto vote -> {
+                    RequestVoteReplyProto given = roster.equals(Roster.NONE)
+                            ? null
+                            : MemberSeam.voteForNewVoter(division(vote.getServerRequest()), vote);
+                    yield CompletableFuture.completedFuture(given == null ? server.requestVote(vote) : given);
+                }
                 case InstallSnapshotRequestProto part ->
                     CompletableFuture.completedFuture(
                             SnapshotInstallation.receive(division(part.getServerRequest()), part));
@@ -83,8 +92,12 @@ final class PeerService implements PeerCall.Handler {
         LeaderRequest running = LeaderRequest.of(request);
         SteadyFollower steady = SteadyFollower.begin(division, request);
         if (steady == null) {
-            return running.run(() ->
+            long configuration = division.getRaftConf().getLogEntryIndex();
+            var reply = running.run(() ->
                     JavaUtils.callAsUnchecked(() -> server.appendEntriesAsync(request), CompletionException::new));
+            MemberSeam.keepConfigurations(division, request.getEntries(0).getIndex(), configuration);
+            roster.changed();
+            return reply;
         }
         CompletableFuture<Long> durable;
         try {

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -88,7 +89,7 @@ final class PeerTransport implements RaftServerRpc {
 
     @Override
     public void start() throws IOException {
-        PeerCall.Handler handler = new PeerService(server, storing, reads);
+        PeerCall.Handler handler = new PeerService(server, storing, reads, setup.roster());
         for (PeerCall.Interceptor interceptor : setup.interceptors().reversed()) {
             PeerCall.Handler next = handler;
             handler = call -> interceptor.intercept(call, next);
@@ -105,7 +106,8 @@ final class PeerTransport implements RaftServerRpc {
 
     /** Sends a request. The future completes in the loop of the lane. */
     <R extends MessageLite> CompletableFuture<R> call(RaftPeerId to, Lane lane, MessageLite request, Class<R> type) {
-        return links.computeIfAbsent(new Route(to, lane), this::newLink).call(request, type, patience(request));
+        return links.computeIfAbsent(new Route(to, lane), this::newLink)
+                .call(setup.roster().marked(request), type, patience(request));
     }
 
     private Duration patience(MessageLite request) {
@@ -131,7 +133,9 @@ final class PeerTransport implements RaftServerRpc {
                 server.getId().toString(),
                 route.to.toString(),
                 () -> {
-                    String address = Objects.requireNonNull(addresses.get(route.to), () -> "no address of " + route.to);
+                    String address = Objects.requireNonNull(
+                            setup.roster().address(route.to.toString()).orElse(addresses.get(route.to)),
+                            () -> "no address of " + route.to);
                     int colon = address.lastIndexOf(':');
                     return new InetSocketAddress(
                             address.substring(0, colon), Integer.parseInt(address.substring(colon + 1)));
@@ -150,6 +154,7 @@ final class PeerTransport implements RaftServerRpc {
 
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+        setup.roster().requireCandidacy();
         return setup.votes()
                 .apply(await(request.getServerRequest(), Lane.CONTROL, request, RequestVoteReplyProto.class));
     }
@@ -179,7 +184,13 @@ final class PeerTransport implements RaftServerRpc {
                 .thenApply(ReadIndexReplyProto::getReadIndex);
     }
 
-    /** Keeps the first address of each member. That is the configured one; the log may have an older one. */
+    void disconnect(RaftPeerId peer) {
+        for (Lane lane : Lane.values()) {
+            Optional.ofNullable(links.remove(new Route(peer, lane))).ifPresent(PeerLink::close);
+        }
+    }
+
+    /** These addresses count only for nodes that the {@link Roster} does not know. */
     @Override
     public void addRaftPeers(Collection<RaftPeer> peers) {
         peers.forEach(peer -> addresses.putIfAbsent(peer.getId(), peer.getAddress()));

@@ -32,7 +32,16 @@ public final class WalnutRpc implements RpcType {
             InetSocketAddress address,
             Guard guard,
             List<PeerCall.Interceptor> interceptors,
-            UnaryOperator<RequestVoteReplyProto> votes) {
+            UnaryOperator<RequestVoteReplyProto> votes,
+            Roster roster) {
+        public Setup(
+                InetSocketAddress address,
+                Guard guard,
+                List<PeerCall.Interceptor> interceptors,
+                UnaryOperator<RequestVoteReplyProto> votes) {
+            this(address, guard, interceptors, votes, Roster.NONE);
+        }
+
         /** Returns the parameters for Ratis's server. */
         public Parameters parameters() {
             Parameters parameters = new Parameters();

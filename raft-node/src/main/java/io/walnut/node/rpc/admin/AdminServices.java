@@ -13,10 +13,10 @@ public final class AdminServices {
     private AdminServices() {}
 
     public static List<BindableService> of(RaftGroupNode group, NodeConfig config, Errors errors) {
-        return List.of(
-                new AlarmService(group, errors),
+        return List.of(new AlarmService(group, errors),
                 new SnapshotService(group, config, errors),
-                new HashService(group, errors));
+                new HashService(group, errors),
+                new MemberService(group, errors));
     }
 
     /** Ends a unary call with the result of the handler, or with its failure. */

@@ -92,6 +92,15 @@ public final class PeerLink {
         return call.answer.thenApply(type::cast);
     }
 
+    /** Ends the connection, and fails its calls. */
+    public void close() {
+        loop.execute(() -> {
+            if (connection != null) {
+                connection.end(new IOException("node " + greeting.to() + " has left or moved"));
+            }
+        });
+    }
+
     private void send(MessageLite request, Call call) {
         Connection open = connection;
         if (open == null) {
@@ -125,7 +134,7 @@ public final class PeerLink {
         }
 
         private void connect(@Nullable InetSocketAddress resolved, @Nullable Throwable failure) {
-            if (resolved == null || resolved.isUnresolved()) {
+            if (ended || resolved == null || resolved.isUnresolved()) {
                 end(new UnknownHostException(
                         "cannot resolve " + (resolved == null ? failure : resolved.getHostString())));
                 return;
