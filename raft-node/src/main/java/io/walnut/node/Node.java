@@ -15,6 +15,7 @@ import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
+import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
 import io.walnut.wal.metrics.WalMetrics;
 import java.io.IOException;
@@ -137,7 +138,7 @@ public final class Node implements AutoCloseable {
                     opened,
                     embedded
                             ? RpcServer.startInProcess(config, logs, metrics)
-                            : RpcServer.start(config, logs, metrics, guard, group));
+                            : RpcServer.start(config, logs, metrics, guard, new AdminServices(group, config)));
             Node node = new Node(config, group, logs, rpc, metrics, opened);
             if (embedded) {
                 return node;

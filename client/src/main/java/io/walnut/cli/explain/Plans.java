@@ -45,7 +45,9 @@ public final class Plans {
         }
         lag.ifPresent(why -> steps.add("sends " + id + " what it lacks; " + why));
         if (member.role().equals("learner")) {
-            steps.add("waits for the learner " + id + " to catch up and be promoted");
+            steps.add(
+                    "gives " + id
+                            + " the vote when it has caught up, if 'walnut cluster members' shows it as joining; otherwise waits for 'walnut cluster promote'");
         }
         if (steps.isEmpty() && !member.notReady().isEmpty()) {
             steps.add("waits for " + id + " to be ready: " + member.notReady());

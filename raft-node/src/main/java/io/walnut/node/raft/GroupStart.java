@@ -89,8 +89,8 @@ final class GroupStart {
                 .setServerId(RaftPeerId.valueOf(options.nodeId()))
                 .setGroup(members.firstMembers(groupId))
                 .setProperties(RaftKeys.of(options))
-                .setParameters(
-                        transport(options, stateMachine, alarms, votes, room, members).parameters())
+                .setParameters(transport(options, stateMachine, alarms, votes, room, members)
+                        .parameters())
                 .setStateMachine(stateMachine)
                 .setOption(RaftStorage.StartupOption.RECOVER)
                 .build();
@@ -110,8 +110,8 @@ final class GroupStart {
                 throw new IllegalStateException("the division runs on "
                         + division.getRaftLog().getClass().getName() + ", not on our log");
             }
-            RaftGroupNode node =
-                    new RaftGroupNode(options, server, division, stateMachine, applied, timer, alarms, watchdog, room, members);
+            RaftGroupNode node = new RaftGroupNode(
+                    options, server, division, stateMachine, applied, timer, alarms, watchdog, room, members);
             members.started(
                     () -> node.missingEntries().or(node::storageFull).or(node::slowDisk),
                     node::damagedPlaces,
@@ -144,7 +144,8 @@ final class GroupStart {
 
     private static WalnutRpc.Setup transport(
             RaftOptions options,
-            WalnutStateMachine stateMachine, AlarmWatch alarms,
+            WalnutStateMachine stateMachine,
+            AlarmWatch alarms,
             EmptyVoters votes,
             DiskRoom room,
             Membership members) {

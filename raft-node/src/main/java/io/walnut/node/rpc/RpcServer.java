@@ -1,5 +1,6 @@
 package io.walnut.node.rpc;
 
+import io.grpc.BindableService;
 import io.grpc.Metadata;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
@@ -14,14 +15,14 @@ import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -41,17 +42,22 @@ public final class RpcServer implements AutoCloseable {
     private final HealthStatusManager health = new HealthStatusManager();
     private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
 
+    /** What a member of a cluster adds to the services for logs. */
+    public interface Cluster {
+        Optional<String> clientAddress(String nodeId);
+
+        List<BindableService> services(Errors errors);
+    }
+
     private RpcServer(
             NodeConfig config,
             NodeLogs logs,
             NodeMetrics metrics,
             Guard guard,
             @Nullable ClientPort port,
-            @Nullable RaftGroupNode group) {
+            @Nullable Cluster group) {
         this.port = port;
-        Errors errors = new Errors(id -> group == null
-                ? GroupLogs.clientAddress(config, id)
-                : group.membership().clientAddress(id));
+        Errors errors = new Errors(id -> group == null ? GroupLogs.clientAddress(config, id) : group.clientAddress(id));
         Quotas quotas = new Quotas(config.quota(), metrics);
         boolean hasSockets = port != null;
         this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);
@@ -67,7 +73,7 @@ public final class RpcServer implements AutoCloseable {
                 .forEach(service ->
                         transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
         if (group != null) {
-            AdminServices.of(group, config, errors)
+            group.services(errors)
                     .forEach(service ->
                             transport.addService(GuardedCall.guard(service.bindService(), guard.audit(), errors)));
         }
@@ -102,7 +108,7 @@ public final class RpcServer implements AutoCloseable {
      * @throws IOException if the port cannot be bound; the message names it
      */
     public static RpcServer start(
-            NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable RaftGroupNode group)
+            NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable Cluster group)
             throws IOException {
         // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
         long callBytes = Runtime.getRuntime().maxMemory() / 2;

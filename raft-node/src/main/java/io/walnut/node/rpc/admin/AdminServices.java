@@ -5,15 +5,22 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.rpc.Errors;
+import io.walnut.node.rpc.RpcServer;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 
 /** Lists the services for operators. Their handlers run in virtual threads and may block. */
-public final class AdminServices {
-    private AdminServices() {}
+public record AdminServices(RaftGroupNode group, NodeConfig config) implements RpcServer.Cluster {
+    @Override
+    public Optional<String> clientAddress(String nodeId) {
+        return group.membership().clientAddress(nodeId);
+    }
 
-    public static List<BindableService> of(RaftGroupNode group, NodeConfig config, Errors errors) {
-        return List.of(new AlarmService(group, errors),
+    @Override
+    public List<BindableService> services(Errors errors) {
+        return List.of(
+                new AlarmService(group, errors),
                 new SnapshotService(group, config, errors),
                 new HashService(group, errors),
                 new MemberService(group, errors));
