@@ -1,5 +1,6 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Checkpoint;
@@ -14,7 +15,9 @@ import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.SnapshotInfo;
@@ -80,6 +83,11 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
     /** Returns the lowest LSN that the snapshot needs. */
     long floor() {
         return Math.min(index(), image.neededLsn());
+    }
+
+    Optional<LogEntryProto> configuration() throws IOException {
+        ByteBuffer bytes = image.configuration();
+        return bytes.hasRemaining() ? Optional.of(EntryBytes.decode(bytes)) : Optional.empty();
     }
 
     /** Reads the image with its state. */

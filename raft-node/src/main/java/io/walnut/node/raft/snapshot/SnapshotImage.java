@@ -2,6 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.LsnRange;
+import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.BufferedOutputStream;
@@ -30,7 +31,7 @@ import java.util.zip.CheckedOutputStream;
  *         | CRC32C u32 over everything before it
  * </pre>
  *
- * Big endian.
+ * Big endian. The fourth byte is the version; later versions must keep the first three and the checksum.
  *
  * @param neededLsn the lowest LSN that the state needs, or {@code Long.MAX_VALUE} if it needs none
  * @param configuration the serialized configuration entry in force, or empty if none has been applied yet
@@ -106,7 +107,12 @@ public record SnapshotImage(
     public static SnapshotImage read(Path file) throws IOException {
         ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(file));
         int end = in.limit() - Integer.BYTES;
-        if (end < Integer.BYTES || in.getInt(end) != crc(in.slice(0, end)) || in.getInt() != MAGIC) {
+        int magic = end >= Integer.BYTES && in.getInt(end) == crc(in.slice(0, end)) ? in.getInt() : 0;
+        if (magic >>> Byte.SIZE == MAGIC >>> Byte.SIZE && magic > MAGIC) {
+            throw new UnsupportedVersionException(file + ": the snapshot has version " + (magic - MAGIC + 1)
+                    + ", but this program reads version 1; use a newer Walnut");
+        }
+        if (magic != MAGIC) {
             throw new WalCorruptException(file + ": the snapshot is damaged: its checksum or its format is wrong");
         }
         in.limit(end);

@@ -192,7 +192,9 @@ public final class SnapshotReceiver {
             LsnRange _ = file.verify(unfinished(file));
         } catch (IOException e) {
             Files.delete(unfinished(file));
-            return reply(DAMAGED, "its copy of " + file.name() + " is not usable: " + e.getMessage());
+            return reply(
+                    e instanceof WalCorruptException ? DAMAGED : FAILED,
+                    "its copy of " + file.name() + " is not usable: " + e.getMessage());
         }
         Files.move(unfinished(file), finished(file), StandardCopyOption.ATOMIC_MOVE);
         return reply(OK, "");

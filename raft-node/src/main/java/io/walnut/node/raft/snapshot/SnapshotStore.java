@@ -1,9 +1,9 @@
 package io.walnut.node.raft.snapshot;
 
-import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.log.SnapshotSource;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import java.io.File;
 import java.io.IOException;
@@ -154,6 +154,8 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         for (Path directory : subdirectories(snapshots)) {
             try {
                 found.add(Snapshot.of(directory, SnapshotImage.read(directory.resolve(SnapshotImage.FILE_NAME))));
+            } catch (UnsupportedVersionException e) {
+                throw e;
             } catch (IOException e) {
                 LOG.warn("snapshot={} is not usable and is passed over", directory, e);
                 damaged.add(directory);
@@ -205,9 +207,8 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         Files.move(building, target, StandardCopyOption.ATOMIC_MOVE);
         DurableFiles.syncDirectory(snapshots);
         DurableFiles.syncDirectory(group);
-        List<Snapshot> fresh = new ArrayList<>(valid);
-        fresh.addFirst(Snapshot.of(target, head));
-        valid = List.copyOf(fresh);
+        Snapshot fresh = Snapshot.of(target, head);
+        valid = Stream.concat(Stream.of(fresh), valid.stream()).toList();
         unusable =
                 unusable.stream().filter(directory -> !directory.equals(target)).toList();
     }
@@ -323,19 +324,12 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
 
     @Override
     public Optional<LogEntryProto> configuration() throws IOException {
-        ByteBuffer bytes = valid.isEmpty()
-                ? ByteBuffer.allocate(0)
-                : valid.getFirst().image().configuration();
-        return bytes.hasRemaining() ? Optional.of(EntryBytes.decode(bytes)) : Optional.empty();
+        return valid.isEmpty() ? Optional.empty() : valid.getFirst().configuration();
     }
 
     @Override
     public long trimFloor() {
-        return valid.stream()
-                .mapToLong(
-                        snapshot -> Math.min(snapshot.index(), snapshot.image().neededLsn()))
-                .min()
-                .orElse(0);
+        return valid.stream().mapToLong(Snapshot::floor).min().orElse(0);
     }
 
     @Override

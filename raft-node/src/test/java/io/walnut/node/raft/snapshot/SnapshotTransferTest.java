@@ -3,8 +3,10 @@ package io.walnut.node.raft.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.hash.Hashing;
 import io.walnut.node.raft.RecordingState;
 import io.walnut.wal.Batch;
+import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
 import java.io.IOException;
@@ -184,6 +186,27 @@ class SnapshotTransferTest {
         push(this::deliver);
         assertThat(store.getSnapshotDir().list()).hasSize(1);
         assertThat(store.isOutdated()).isFalse();
+    }
+
+    @Test
+    void aNewerImageIsRefusedAsNewerAndKept() throws Exception {
+        ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file(0))).put(3, (byte) '2');
+        int end = image.limit() - Integer.BYTES;
+        Files.write(
+                file(0),
+                image.putInt(
+                                end,
+                                Hashing.crc32c()
+                                        .hashBytes(image.array(), 0, end)
+                                        .asInt())
+                        .array());
+
+        assertThatThrownBy(() -> push(this::deliver)).hasMessageContaining("use a newer Walnut");
+        assertThat(store.isOutdated()).isFalse();
+        assertThatThrownBy(new SnapshotStore(directory)::open)
+                .isInstanceOf(UnsupportedVersionException.class)
+                .hasMessageContaining("version 2");
+        assertThat(file(0)).exists();
     }
 
     @Test
