@@ -16,13 +16,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Door implements AutoCloseable {
     public static final int MOST_STRANGERS = 1024;
-    private static final Duration STRANGER_TIME = Duration.ofSeconds(10);
-    /** Refusals and handshakes that lead nowhere. Whoever causes more is slowed down. */
+    static final Duration STRANGER_TIME = Duration.ofSeconds(10);
+    /** A caller that causes more refusals is slowed down. */
     private static final int MISSES_PER_SECOND = 100;
 
     private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
-    /** Short, because others may share the address. */
-    private static final long LONGEST_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     final Guard guard;
     /** How refusals name a connection. */
@@ -30,6 +28,7 @@ public final class Door implements AutoCloseable {
 
     final Warnings warnings = new Warnings(Door.class);
     private final @Nullable TlsContexts tls;
+    private final HandshakeQueue handshakes;
     private final int limit;
     private final Set<Visitor> open = ConcurrentHashMap.newKeySet();
 
@@ -47,6 +46,7 @@ public final class Door implements AutoCloseable {
         this.guard = guard;
         this.what = "a connection (" + port + " port)";
         this.limit = limit;
+        this.handshakes = new HandshakeQueue(port);
         this.admitted = new Crowd<>(limit);
         this.tls = guard.usesTls() ? new TlsContexts(guard, protocol) : null;
         guard.afterEachLook(() -> open.forEach(Visitor::checkAgain));
@@ -56,16 +56,13 @@ public final class Door implements AutoCloseable {
     public Visitor enter(Channel channel) {
         Visitor visitor = visitor(channel, (InetSocketAddress) channel.remoteAddress());
         if (tls != null) {
-            channel.pipeline().addFirst(new Handshake(visitor, () -> tls.server(channel.alloc())));
+            channel.pipeline().addFirst(new IncomingHandshake(visitor, () -> tls.server(channel.alloc()), handshakes));
         }
         channel.pipeline().addFirst(visitor.valve);
         Visitor oldest;
-        long delay;
         synchronized (this) {
             oldest = strangers.add(visitor.address(), visitor);
-            delay = misses.waitNanos(visitor.address(), MISSES_PER_SECOND);
         }
-        visitor.valve.pause(Math.min(delay, LONGEST_DELAY_NANOS));
         if (oldest != null) {
             oldest.expel("more than " + MOST_STRANGERS + " connections have not said who they are");
         }
@@ -82,7 +79,7 @@ public final class Door implements AutoCloseable {
     public Visitor leave(Channel channel, InetSocketAddress to) {
         Visitor visitor = visitor(channel, to);
         if (tls != null) {
-            channel.pipeline().addFirst(tls.client(channel.alloc()), new Handshake(visitor, null));
+            channel.pipeline().addFirst(tls.client(channel.alloc()), new Handshake(visitor));
         }
         channel.pipeline().addFirst(visitor.valve);
         return visitor;
@@ -117,9 +114,7 @@ public final class Door implements AutoCloseable {
 
     private synchronized void left(Visitor visitor) {
         admitted.remove(visitor);
-        if (strangers.remove(visitor) && tls != null) {
-            long _ = missed(visitor.address());
-        }
+        strangers.remove(visitor);
     }
 
     public int connections() {

@@ -5,8 +5,10 @@ import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelDuplexHandler;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import java.time.Duration;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Stops reading a connection: for a pause, and while a stranger has sent more than it needs to say who it is. */
 final class Valve extends ChannelDuplexHandler {
@@ -20,6 +22,7 @@ final class Valve extends ChannelDuplexHandler {
     // Owned by the channel's thread.
     private long received;
     private boolean paused;
+    private @Nullable Future<?> decision;
 
     Valve(Channel channel, Visitor visitor) {
         this.channel = channel;
@@ -42,6 +45,24 @@ final class Valve extends ChannelDuplexHandler {
             }
             adjust();
         });
+    }
+
+    /** Lets a stranger send as much again, after a pause. Only the channel's thread may call it. */
+    void refill(long pauseNanos) {
+        received = 0;
+        cancelDecision();
+        pause(pauseNanos);
+    }
+
+    private void cancelDecision() {
+        if (decision != null) {
+            decision.cancel(false);
+        }
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext context) {
+        cancelDecision();
     }
 
     void inThread(Runnable task) {
@@ -75,9 +96,8 @@ final class Valve extends ChannelDuplexHandler {
         context.fireChannelRead(bytes);
         if (isFull()) {
             adjust();
-            var timeout = context.executor()
+            decision = context.executor()
                     .schedule(visitor::closeIfStranger, DECISION_TIME.toMillis(), TimeUnit.MILLISECONDS);
-            var _ = channel.closeFuture().addListener(_ -> timeout.cancel(false));
         }
     }
 

@@ -6,8 +6,10 @@ import io.walnut.node.security.Caller;
 import io.walnut.node.security.Guard;
 import io.walnut.node.security.Principal;
 import io.walnut.node.security.RefusedException;
+import io.walnut.node.security.Right;
 import java.net.ProtocolException;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +27,10 @@ public final class Visitor {
     private volatile @Nullable String owner;
 
     private volatile @Nullable String member;
+    /** The last caller that was admitted. */
+    private volatile @Nullable Caller caller;
+    /** When to close the connection because that caller has lost its token or its rights. Owned by the guard's thread. */
+    private @Nullable Instant closeAt;
 
     Visitor(Door door, Channel channel, String address) {
         this.door = door;
@@ -33,7 +39,7 @@ public final class Visitor {
         this.valve = new Valve(channel, this);
         this.refusal = door.guard.usesTls()
                 ? new RefusedException(
-                        "found plaintext, expected TLS 1.3; connect with TLS and the cluster's CA certificate")
+                        "found plaintext, expected TLS 1.3; connect with TLS and the cluster's CA certificate (--tls-dir or --tls-ca)")
                 : null;
     }
 
@@ -66,8 +72,13 @@ public final class Visitor {
         return door.guard.identify(certified(), authorization);
     }
 
-    /** Lifts the limits for strangers. */
-    public void admit(Principal who) {
+    /** Lifts the limits for strangers, for as long as this caller or a later one has some right. */
+    public void admit(Caller latest) {
+        caller = latest;
+        admit(latest.who());
+    }
+
+    void admit(Principal who) {
         if (owner == null) {
             String name = who.equals(Principal.ANYONE) ? address : who.toString();
             owner = name;
@@ -93,24 +104,43 @@ public final class Visitor {
         return door.guard.refused(address, call, reason);
     }
 
+    /** Reads on, because what the stranger has sent so far was discarded. Counts like a refusal. Call it in the channel's thread. */
+    public void discarded() {
+        valve.refill(door.missed(address));
+    }
+
     String refused(RefusedException reason) {
         return door.guard.refused(address, door.what, reason);
     }
 
-    /** Closes the connection if its certificate no longer counts. The other end connects again, perhaps with a new one. */
+    /** Closes the connection if its credentials no longer count. The other end connects again, perhaps with new ones. */
     void checkAgain() {
         Guard.Proof shown = proof;
         String id = member;
-        try {
-            if (shown != null) {
+        if (shown != null) {
+            try {
                 shown.check();
                 if (id != null) {
                     door.guard.requireMember(shown.who(), id);
                 }
+            } catch (RefusedException e) {
+                dismiss(shown.who(), String.valueOf(e.getMessage()));
+                return;
             }
-        } catch (RefusedException e) {
-            expel(String.valueOf(e.getMessage()));
         }
+        Caller latest = caller;
+        if (latest == null || (!latest.hasLapsed() && latest.may(Right.STATUS, ""))) {
+            closeAt = null;
+        } else if (closeAt == null) { // its calls are refused already, and the next one may bring a new token
+            closeAt = door.guard.now().plus(Door.STRANGER_TIME);
+        } else if (door.guard.now().isAfter(closeAt)) {
+            dismiss(latest.who(), "its access token is no longer valid, or it has lost all rights");
+        }
+    }
+
+    private void dismiss(Principal who, String reason) {
+        door.guard.dismissed(who, address, door.what, reason);
+        close();
     }
 
     /** Closes the connection, and records why. */

@@ -7,6 +7,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
+import io.walnut.protocol.v1.ErrorCode;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -49,7 +50,7 @@ final class AppendStream implements StreamObserver<AppendRequest> {
         this.deadline = deadline;
         client.disableAutoRequest();
         client.setOnReadyHandler(this::answer);
-        // Appends in flight complete on their own, and their responses are dropped.
+        // Appends in flight complete on their own, and their responses are dropped. So are requests that wait aside.
         client.setOnCancelHandler(() -> {});
         client.request(REQUESTED_AHEAD);
     }
@@ -72,10 +73,15 @@ final class AppendStream implements StreamObserver<AppendRequest> {
             return answer;
         }
         var passedOn = aside.handleAsync(
-                (_, _) -> appends.append(request, deadline, this::takeNext),
+                (_, _) -> client.isCancelled()
+                        ? CompletableFuture.<AppendResponse>failedFuture(
+                                RequestException.of(ErrorCode.ERROR_CODE_UNAVAILABLE, "the stream has ended"))
+                        : appends.append(request, deadline, this::takeNext),
                 Context.current().fixedContextExecutor(Thread::startVirtualThread));
         aside = passedOn;
-        return passedOn.thenCompose(Function.identity());
+        answer = passedOn.thenCompose(Function.identity());
+        ClientConnection.countUntil(answer, request.getSerializedSize());
+        return answer;
     }
 
     private AppendStreamResponse response(@Nullable AppendResponse ok, @Nullable Throwable failure) {

@@ -16,6 +16,7 @@ import io.walnut.node.security.RefusedException;
 import io.walnut.protocol.v1.ErrorCode;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -41,8 +42,12 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private final Channel channel;
     private final ClientPort port;
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
+    /** Requests that streams have put aside. They can outlast their calls. */
+    private final AtomicLong aside = new AtomicLong();
+
     private final AtomicLong unweighed = new AtomicLong();
     private final AtomicBoolean weighing = new AtomicBoolean();
+    private volatile boolean hasRefused;
     /** Owned by the channel's thread. */
     private boolean weighsLater;
 
@@ -71,6 +76,26 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         grew(BYTES_PER_CALL);
     }
 
+    /** Counts a request of the current stream until it is answered. Does nothing inside one process. */
+    static void countUntil(CompletableFuture<?> answered, long bytes) {
+        Call call = CALL.get();
+        ClientConnection connection = call == null ? null : call.connection();
+        if (connection != null) {
+            connection.aside.addAndGet(bytes);
+            connection.grew(bytes);
+            var _ = answered.whenComplete((_, _) -> connection.aside.addAndGet(-bytes));
+        }
+    }
+
+    /**
+     * Notes that a call was refused at its start. Its requests may still arrive, and are discarded. Unless they are read, the calls
+     * behind them get no answer, and their client cannot know that nothing was appended.
+     */
+    void refusedCall() {
+        hasRefused = true;
+        weighSoon();
+    }
+
     @Override
     public void channelRead(ChannelHandlerContext context, Object bytes) {
         grew(((ByteBuf) bytes).readableBytes());
@@ -97,7 +122,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         weighing.set(false);
         unweighed.set(0);
         long weight = channel.isOpen()
-                ? unread() + calls.stream().mapToLong(Call::weight).sum()
+                ? unread()
+                        + aside.get()
+                        + calls.stream().mapToLong(Call::weight).sum()
                 : 0;
         if (weight > WEIGH_EVERY_BYTES && !weighsLater) { // nothing tells when a connection has drained
             weighsLater = true;
@@ -110,6 +137,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
                             1,
                             TimeUnit.SECONDS);
         }
+        if (hasRefused && weight <= WEIGH_EVERY_BYTES && visitor.isStranger()) {
+            visitor.discarded();
+        }
         port.weighed(this, weight);
     }
 
@@ -120,7 +150,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         try {
             if (http != null) {
                 http.connection().forEachActiveStream(stream -> {
-                    bytes[0] += http.decoder().flowController().unconsumedBytes(stream);
+                    if (stream.state().localSideOpen()) { // gRPC drops the bytes of a call that it has ended
+                        bytes[0] += http.decoder().flowController().unconsumedBytes(stream);
+                    }
                     return true;
                 });
             }
@@ -153,6 +185,10 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
             }
         }
 
+        private synchronized @Nullable ClientConnection connection() {
+            return connection;
+        }
+
         private synchronized long weight() {
             return BYTES_PER_CALL + Math.max(received, inflated) + (call == null || call.isReady() ? 0 : lastSent);
         }
@@ -173,7 +209,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         @Override
         public synchronized void inboundMessageRead(int number, long wireBytes, long bytes) {
             if (!keepsRequest()) {
-                received = 0; // from here on, limits.in-flight-size counts it
+                received = 0; // the stream gives it to the batcher, which has its own budget, or calls countUntil
             }
         }
 

@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 
 /** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link Door} does the TLS. Thread-safe. */
 final class ClientPort extends ServerTransportFilter implements AutoCloseable {
@@ -63,6 +64,11 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         this.door = new Door(guard, "client", "h2", limits.connections());
         this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
         metrics.gauge("walnut_connections_open", door::connections);
+        metrics.gauge("walnut_connections_held_bytes", this::heldBytes);
+    }
+
+    private synchronized long heldBytes() {
+        return total;
     }
 
     NettyServerBuilder builder(InetSocketAddress address) {
@@ -128,14 +134,14 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         try {
             Caller caller = connection.visitor.identify(null);
             caller.require(Right.STATUS, "");
-            connection.visitor.admit(caller.who());
+            connection.visitor.admit(caller);
         } catch (RefusedException e) {
             // It stays a stranger. Its calls bring a token, or are told the reason.
         }
         return socket.toBuilder().set(ClientConnection.KEY, connection).build();
     }
 
-    /** When the connections hold too much, closes the heaviest, but only right after it was weighed. */
+    /** When the connections hold too much, closes one, but only right after it was weighed. */
     void weighed(ClientConnection connection, long weight) {
         ClientConnection heaviest;
         synchronized (this) {
@@ -144,16 +150,25 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
             if (total <= mostBytes) {
                 return;
             }
-            heaviest = Collections.max(weights.entrySet(), Map.Entry.comparingByValue())
-                    .getKey();
+            heaviest = toClose(weights, each -> each.visitor.isStranger(), total - mostBytes);
         }
         if (heaviest.equals(connection)) {
             connection.visitor.expel(
                     "waiting requests and unread answers take more than " + (mostBytes >> 20)
-                            + " MiB, and this connection has the most; use fewer calls at once, or give the node a larger heap");
+                            + " MiB, and this connection has the most or no credentials; use fewer calls at once, or give the node a larger heap");
         } else {
             heaviest.weighSoon();
         }
+    }
+
+    /** Returns the heaviest stranger if closing strangers can free the excess, and otherwise the heaviest of all. */
+    static <T> T toClose(Map<T, Long> weights, Predicate<T> isStranger, long excess) {
+        var strangers = weights.entrySet().stream()
+                .filter(each -> isStranger.test(each.getKey()))
+                .toList();
+        boolean enough = strangers.stream().mapToLong(Map.Entry::getValue).sum() >= excess;
+        return Collections.max(enough ? strangers : weights.entrySet(), Map.Entry.comparingByValue())
+                .getKey();
     }
 
     @Override

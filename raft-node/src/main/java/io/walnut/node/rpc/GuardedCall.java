@@ -1,7 +1,6 @@
 package io.walnut.node.rpc;
 
 import com.google.protobuf.Message;
-import com.google.protobuf.TextFormat;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall;
@@ -21,6 +20,7 @@ import io.walnut.node.security.RefusedException;
 import io.walnut.node.security.Right;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -37,7 +37,6 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
     private static final Metadata.Key<String> AUTHORIZATION =
             Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
 
-    private static final int MOST_AUDITED_BYTES = 4096;
     /** Not audited: they change nothing, and a flood of them would push real changes out of the files. */
     private static final Set<ErrorCode> NOT_TRIED = Set.of(
             ErrorCode.ERROR_CODE_NOT_LEADER, ErrorCode.ERROR_CODE_INVALID_ARGUMENT, ErrorCode.ERROR_CODE_OVERLOADED);
@@ -94,7 +93,10 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
                         Caller caller = connection.visitor.identify(headers.get(AUTHORIZATION));
                         if (!rule.open() || caller.may(Right.STATUS, "")) {
                             caller.require(Right.STATUS, "");
-                            connection.visitor.admit(caller.who());
+                            connection.visitor.admit(caller);
+                        }
+                        if (method.equals(LogServiceGrpc.getListLogsMethod())) { // an empty list would hide the mistake
+                            caller.requireSomeLog();
                         }
                         connection.begin(call);
                         var guarded = new GuardedCall<>(call, rule, connection.visitor, caller, audit, errors);
@@ -105,6 +107,7 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
                                 plain.getServerCallHandler()));
                     } catch (RefusedException e) {
                         end(call, errors.status(refused(connection.visitor, call, e)));
+                        connection.refusedCall();
                     } catch (RequestException e) {
                         end(call, errors.status(e));
                     }
@@ -169,12 +172,7 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
                         visitor.address(),
                         nameOf(this),
                         needs.getFirst().log(),
-                        request.getSerializedSize() > MOST_AUDITED_BYTES
-                                ? "(too long)"
-                                : TextFormat.printer()
-                                        .emittingSingleLine(true)
-                                        .printToString(request)
-                                        .strip(),
+                        AuditedRequest.text(request),
                         outcome.toLowerCase(Locale.ROOT));
             }
         }

@@ -3,6 +3,7 @@ package io.walnut.node.security;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.Found;
 import io.walnut.node.config.YamlFile;
+import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogName;
 import java.io.IOException;
 import java.math.BigInteger;
@@ -22,9 +23,11 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Parses the access file, which SECURITY.md describes. */
-final class AccessFile {
+public final class AccessFile {
     /** An entry, and a field of it. A list of values may also be a single value. */
     private static final Pattern KEY =
             Pattern.compile("((?:rights|tokens|revoked)\\[\\d+]|jwt|revoked)(?:\\.([\\w-]+))?(?:\\[\\d+])?");
@@ -71,8 +74,20 @@ final class AccessFile {
 
     private AccessFile() {}
 
-    /** @param watch is told of each file before it is read */
-    static AccessRules read(Path file, UnaryOperator<Path> watch) throws IOException {
+    /** Reads a file as a starting node does, and returns its rules in words, and then its fingerprint. */
+    public static List<String> check(Path file) throws ConfigException {
+        try {
+            AccessRules rules = read(file, UnaryOperator.identity(), null);
+            return Stream.concat(rules.lines().stream(), Stream.of("fingerprint " + rules.fingerprint()))
+                    .map(Printable::of)
+                    .toList();
+        } catch (IOException e) {
+            throw new ConfigException(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** See {@link Reloading.Loader}. */
+    static AccessRules read(Path file, UnaryOperator<Path> watch, @Nullable AccessRules previous) throws IOException {
         AccessFile parsed = new AccessFile();
         Jwts jwts = null;
         try {
@@ -89,7 +104,8 @@ final class AccessFile {
                     jwts = new Jwts(
                             watch.apply(keys),
                             entry.one("issuer").text(),
-                            entry.one("audience").text());
+                            entry.one("audience").text(),
+                            previous);
                 }
             }
         } catch (ConfigException | InvalidPathException e) {

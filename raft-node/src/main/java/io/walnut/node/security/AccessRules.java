@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +72,34 @@ record AccessRules(
         if (revoked.contains(who)) {
             throw new RefusedException(who + " is revoked in the access file");
         }
+    }
+
+    String flaw() {
+        return jwts == null ? "" : jwts.flaw;
+    }
+
+    /** Returns the rules in words. Nodes compare a hash of these, so other words would look like other rules during an upgrade. */
+    SortedSet<String> lines() {
+        SortedSet<String> lines = new TreeSet<>();
+        grants.forEach((who, given) -> given.forEach(grant -> lines.add(who + " has "
+                + grant.rights.stream().map(Right::toString).sorted().toList() + " on " + grant.logs.name()
+                + (grant.logs.isPrefix() ? "*" : ""))));
+        tokens.forEach((hash, who) -> lines.add(who + " has a token with the SHA-256 " + hash));
+        revoked.forEach(who -> lines.add(who + " is revoked"));
+        revokedSerials.forEach(serial -> lines.add("serial:%X is revoked".formatted(serial)));
+        if (jwts != null) {
+            jwts.lines().forEach(lines::add);
+        }
+        return lines;
+    }
+
+    /** Is the same for files that differ only in layout, comments and order. */
+    String fingerprint() {
+        return fingerprint(String.join("\n", lines()));
+    }
+
+    static String fingerprint(String text) {
+        return sha256(text).substring(0, 12);
     }
 
     static String sha256(String token) {

@@ -38,9 +38,14 @@ public final class AuditLog implements AutoCloseable {
     static final int OLD_FILES = 7;
     private static final int QUEUE = 16_384;
     private static final int MOST_CHARS = 1_000;
-    // Per minute, and at once. A flood of refusals must not quickly push the changes out of the files.
+    // Per minute, and at once.
     static final int REFUSALS_OF_ONE = 120;
     private static final int REFUSALS_OF_ALL = 600;
+
+    /** Per minute, for the changes of each principal and for all refusals. The rest goes to other files, and displaces nothing here. */
+    static final int SHARE_BYTES = 64 << 10;
+    /** About what a line has besides its fields. */
+    private static final int LINE_BYTES = 110;
 
     private static final JsonFactory JSON =
             JsonFactory.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
@@ -54,6 +59,8 @@ public final class AuditLog implements AutoCloseable {
     private final Counter dropped;
     private final BlockingQueue<Event> queue = new LinkedBlockingQueue<>(QUEUE);
     private final Quota refusals = new Quota(() -> System.nanoTime() / 60);
+    private final BlockingQueue<Event> excess = new LinkedBlockingQueue<>(QUEUE);
+    private final Quota shares = new Quota(() -> System.nanoTime() / 60);
     final @Nullable Thread writer;
     private volatile boolean closed;
 
@@ -82,6 +89,7 @@ public final class AuditLog implements AutoCloseable {
     /** Notes an attempt to change a log, with the request's other fields and its outcome. */
     public void changed(Principal who, String from, String call, String log, String request, String outcome) {
         add(
+                who,
                 "change",
                 "who",
                 who.toString(),
@@ -110,23 +118,55 @@ public final class AuditLog implements AutoCloseable {
             refusals.spend(who + from, REFUSALS_OF_ONE, 1);
             refusals.spend(this, REFUSALS_OF_ALL, 1);
         }
-        add("refusal", "who", who, "from", from, "call", call, "reason", String.valueOf(refusal.getMessage()));
+        add(
+                refusals,
+                "refusal",
+                "who",
+                who,
+                "from",
+                from,
+                "call",
+                call,
+                "reason",
+                String.valueOf(refusal.getMessage()));
     }
 
     void reloaded(String what, String outcome) {
-        add("reload", "what", what, "outcome", outcome);
+        add(this, "reload", "what", what, "outcome", outcome);
     }
 
-    private void add(String kind, String... fields) {
-        if (writer != null
-                && !queue.offer(new Event(
-                        Instant.now(),
-                        kind,
-                        Arrays.stream(fields)
-                                .map(text -> text.substring(0, Math.min(text.length(), MOST_CHARS)))
-                                .toList()))) {
+    /** Notes that the node has closed a connection whose credentials were once valid. */
+    void dismissed(Principal who, String from, String reason) {
+        add(who, "close", "who", who.toString(), "from", from, "reason", reason);
+    }
+
+    /** @param source whose share the line counts against */
+    private void add(Object source, String kind, String... fields) {
+        if (writer == null) {
+            return;
+        }
+        List<String> cut = Arrays.stream(fields)
+                .map(text -> text.substring(0, Math.min(text.length(), MOST_CHARS)))
+                .toList();
+        if (!(fitsShare(source, cut) ? queue : excess).offer(new Event(Instant.now(), kind, cut))) {
             dropped.inc();
         }
+    }
+
+    private synchronized boolean fitsShare(Object source, List<String> fields) {
+        if (shares.waitNanos(source, SHARE_BYTES) > 0) {
+            return false;
+        }
+        // JSON takes six bytes for a character outside ASCII.
+        shares.spend(
+                source,
+                SHARE_BYTES,
+                LINE_BYTES
+                        + fields.stream()
+                                .flatMapToInt(String::chars)
+                                .map(c -> c > '~' ? 6 : 1)
+                                .sum());
+        return true;
     }
 
     private void run(Path file) {
@@ -136,7 +176,8 @@ public final class AuditLog implements AutoCloseable {
         do {
             last = closed;
             List<Event> events = new ArrayList<>();
-            int taken = queue.drainTo(events);
+            List<Event> more = new ArrayList<>();
+            int unwritten = queue.drainTo(events) + excess.drainTo(more);
             long missing = dropped.getCount() - reported;
             if (missing > 0) {
                 events.add(new Event(Instant.now(), "dropped", List.of("count", Long.toString(missing))));
@@ -146,9 +187,13 @@ public final class AuditLog implements AutoCloseable {
                     write(file, events, failing);
                 }
                 reported += missing;
+                unwritten = more.size();
+                if (!more.isEmpty()) {
+                    write(Path.of(file + ".excess"), more, failing);
+                }
                 failing = false;
             } catch (IOException e) {
-                dropped.inc(taken);
+                dropped.inc(unwritten);
                 if (!failing) {
                     LOG.error("node={}: cannot write the audit log {}: {}", nodeId, file, e.toString());
                 }

@@ -56,21 +56,35 @@ public final class Caller {
     }
 
     public void require(Right right, String log) throws RefusedException {
-        if (may(right, log)) {
-            return;
+        if (!may(right, log)) {
+            throw lacks(right, log);
         }
+    }
+
+    public void requireSomeLog() throws RefusedException {
+        if (visible("").isEmpty()) {
+            throw lacks(Right.STATUS, "");
+        }
+    }
+
+    private RefusedException lacks(Right right, String log) {
         if (who.equals(Principal.ANYONE)) {
-            throw new RefusedException("found neither a client certificate nor an access token, expected one of them");
+            return new RefusedException("found neither a client certificate nor an access token, expected one of them");
         }
         if (right == Right.ADMIN) {
-            throw new RefusedException(who, who + " lacks the role admin; use the certificate or token of an admin");
+            return new RefusedException(who, who + " lacks the role admin; use the certificate or token of an admin");
         }
         if (who.role() == Principal.Role.PEER) {
-            throw new RefusedException(who, who + " is a node; use the certificate of a client or an admin");
+            return new RefusedException(who, who + " is a node; use the certificate of a client or an admin");
         }
-        throw new RefusedException(
+        return new RefusedException(
                 who,
-                who + (right == Right.STATUS ? " has no right on any log" : " lacks the right '" + right + "'")
+                who
+                        + switch (right) {
+                            case STATUS -> " has no right on any log";
+                            case DESCRIBE -> " has no right";
+                            default -> " lacks the right '" + right + "'";
+                        }
                         + (right.isOnLogs() ? " on log " + RefusedException.quoted(log) : "")
                         + "; an operator grants rights in the access file");
     }

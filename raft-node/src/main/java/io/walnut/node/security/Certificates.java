@@ -1,11 +1,12 @@
 package io.walnut.node.security;
 
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.config.PeerConfig;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.pem.Pem;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.net.InetAddress;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermission;
 import java.security.GeneralSecurityException;
 import java.security.PrivateKey;
 import java.security.cert.CertPathBuilder;
@@ -17,6 +18,7 @@ import java.security.cert.TrustAnchor;
 import java.security.cert.X509CertSelector;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.Date;
 import java.util.List;
@@ -26,6 +28,7 @@ import java.util.stream.Collectors;
 import javax.naming.InvalidNameException;
 import javax.naming.ldap.LdapName;
 import javax.naming.ldap.Rdn;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,6 +37,8 @@ public final class Certificates {
     private static final Logger LOG = LoggerFactory.getLogger(Certificates.class);
     private static final String SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
     private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
+    private static final Integer DNS_NAME = 2;
+    private static final Integer IP_ADDRESS = 7;
     private static final int LONGEST_CHAIN = 5;
 
     private final List<X509Certificate> chain;
@@ -41,7 +46,7 @@ public final class Certificates {
     private final Set<TrustAnchor> authorities;
 
     /** Reads the files, and refuses a certificate that the other nodes would refuse. */
-    Certificates(SecurityConfig.TlsFiles files, UnaryOperator<Path> watch, String nodeId, Instant now)
+    private Certificates(SecurityConfig.TlsFiles files, UnaryOperator<Path> watch, String nodeId, Instant now)
             throws IOException {
         authorities = Pem.certificates(watch.apply(files.ca())).stream()
                 .map(authority -> new TrustAnchor(authority, null))
@@ -54,10 +59,31 @@ public final class Certificates {
         } catch (RefusedException e) {
             throw new IOException(files.certificate() + ": " + e.getMessage(), e);
         }
-        if (files.key().getFileSystem().supportedFileAttributeViews().contains("posix")
-                && Files.getPosixFilePermissions(files.key()).contains(PosixFilePermission.OTHERS_READ)) {
-            LOG.warn("node={}: every user of this machine may read {}; set its mode to 0600", nodeId, files.key());
+    }
+
+    /** Also refuses a renewal that drops the node's host. Otherwise a missing host is only logged: clients may use another name. */
+    static Certificates read(NodeConfig config, UnaryOperator<Path> watch, @Nullable Certificates previous, Instant now)
+            throws IOException {
+        SecurityConfig.TlsFiles files = config.security().tls().orElseThrow();
+        Certificates found = new Certificates(files, watch, config.nodeId(), now);
+        for (PeerConfig peer : config.peers()) {
+            String host = peer.client().host();
+            if (peer.id().equals(config.nodeId()) && !found.isFor(host)) {
+                String problem = files.certificate() + " is not for " + host
+                        + ", the host of this node's client-address; add it to the subject alternative names";
+                if (previous != null && previous.isFor(host)) {
+                    throw new IOException(problem);
+                }
+                LOG.warn("node={}: {}", config.nodeId(), problem);
+            }
         }
+        if (Pem.isReadableByAll(files.key())) {
+            LOG.warn(
+                    "node={}: every user of this machine may read {}; set its mode to 0600",
+                    config.nodeId(),
+                    files.key());
+        }
+        return found;
     }
 
     public List<X509Certificate> chain() {
@@ -66,6 +92,27 @@ public final class Certificates {
 
     public PrivateKey key() {
         return key;
+    }
+
+    /** Returns whether clients that connect to this host accept the certificate. */
+    boolean isFor(String host) {
+        try {
+            Collection<List<?>> names = chain.getFirst().getSubjectAlternativeNames();
+            return names != null
+                    && names.stream().anyMatch(name -> matches(name.get(0), String.valueOf(name.get(1)), host));
+        } catch (CertificateParsingException e) {
+            return false;
+        }
+    }
+
+    private static boolean matches(Object kind, String name, String host) {
+        try {
+            InetAddress address = InetAddress.ofLiteral(host);
+            return IP_ADDRESS.equals(kind) && InetAddress.ofLiteral(name).equals(address);
+        } catch (IllegalArgumentException notAnAddress) {
+            return DNS_NAME.equals(kind)
+                    && (name.equalsIgnoreCase(host) || name.equalsIgnoreCase(host.replaceFirst("^[^.]+\\.", "*.")));
+        }
     }
 
     /** Returns the owner of a certificate, which is followed by those of intermediate CAs. */
@@ -132,7 +179,7 @@ public final class Certificates {
                             : " has no valid chain from its issuer "
                                     + RefusedException.quoted(leaf.getIssuerX500Principal())
                                     + " to a CA that the node trusts")
-                    + "; get one from the cluster's CA");
+                    + "; get one from the cluster's CA, or append the certificates of intermediate CAs to its file");
         }
     }
 

@@ -2,6 +2,7 @@ package io.walnut.node.security;
 
 import ch.qos.logback.classic.pattern.ThrowableProxyConverter;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import io.walnut.text.Printable;
 import java.util.stream.Collectors;
 
 /**
@@ -11,22 +12,10 @@ import java.util.stream.Collectors;
 public final class EscapedText extends ThrowableProxyConverter {
     @Override
     public String convert(ILoggingEvent event) {
-        return of(String.valueOf(event.getFormattedMessage()))
+        return Printable.of(String.valueOf(event.getFormattedMessage()))
                 + super.convert(event)
                         .lines()
-                        .map(line -> (line.startsWith("\t") ? "\n\t" : "\n  ") + of(line.stripLeading()))
+                        .map(line -> (line.startsWith("\t") ? "\n\t" : "\n  ") + Printable.of(line.stripLeading()))
                         .collect(Collectors.joining());
-    }
-
-    static String of(String text) {
-        StringBuilder out = new StringBuilder(text.length());
-        text.codePoints().forEach(c -> {
-            switch (Character.getType(c)) {
-                case Character.CONTROL, Character.FORMAT, Character.LINE_SEPARATOR, Character.PARAGRAPH_SEPARATOR ->
-                    out.append(c == '\n' ? "\\n" : "\\u%04x".formatted(c));
-                default -> out.appendCodePoint(c);
-            }
-        });
-        return out.toString();
     }
 }

@@ -12,11 +12,13 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,12 +35,14 @@ public final class Guard implements AutoCloseable {
     private volatile Supplier<List<String>> members;
     private final @Nullable Reloading<Certificates> certificates;
     private final @Nullable Reloading<AccessRules> rules;
+    private final AccessCopies copies;
     private final AuditLog audit;
     private final Counter refusals;
     private final List<Runnable> afterLook = new CopyOnWriteArrayList<>();
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("guard").factory());
     private Instant nextWarning = Instant.MIN;
+    private boolean wasExpired;
 
     private Guard(
             String nodeId,
@@ -55,6 +59,7 @@ public final class Guard implements AutoCloseable {
         this.audit = audit;
         this.refusals = refusals;
         this.clock = clock;
+        this.copies = new AccessCopies(nodeId, this::rules);
     }
 
     /** Returns a guard without TLS and audit log, which need not be closed. */
@@ -70,12 +75,15 @@ public final class Guard implements AutoCloseable {
                 ? null
                 : new Reloading<>(
                         "certificates",
-                        watch -> new Certificates(security.tls().orElseThrow(), watch, id, clock.instant()));
+                        (watch, previous) -> Certificates.read(config, watch, previous, clock.instant()),
+                        _ -> "");
         Reloading<AccessRules> rules = security.accessFile().isEmpty()
                 ? null
                 : new Reloading<>(
                         "access file",
-                        watch -> AccessFile.read(security.accessFile().orElseThrow(), watch));
+                        (watch, previous) ->
+                                AccessFile.read(security.accessFile().orElseThrow(), watch, previous),
+                        AccessRules::flaw);
         AuditLog audit = security.auditFile().isEmpty()
                 ? AuditLog.NONE
                 : AuditLog.start(security.auditFile().get(), id, metrics.auditDropped);
@@ -93,8 +101,9 @@ public final class Guard implements AutoCloseable {
                         ? 0
                         : Certificates.expiry(certificates.get().chain()).getEpochSecond());
         metrics.gauge(
-                "walnut_reload_failed",
-                () -> (certificates != null && certificates.isStale()) || (rules != null && rules.isStale()) ? 1 : 0);
+                "walnut_reload_failed", () -> guard.failedReloads().findAny().isPresent() ? 1 : 0);
+        metrics.gauge(
+                "walnut_access_file_differs", () -> guard.copies.difference().isPresent() ? 1 : 0);
         if (certificates != null) {
             var _ = guard.timer.scheduleWithFixedDelay(guard::look, 0, LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS);
         }
@@ -119,7 +128,13 @@ public final class Guard implements AutoCloseable {
             }
             afterLook.forEach(Runnable::run);
             Instant expiry = Certificates.expiry(certificates().chain());
-            if (clock.instant().plus(WARN_BEFORE_EXPIRY).isAfter(expiry)
+            Optional<String> expired = expired();
+            if (expired.isPresent() && !wasExpired) {
+                LOG.error("node={}: {}", nodeId, expired.get());
+            }
+            wasExpired = expired.isPresent();
+            if (!wasExpired
+                    && clock.instant().plus(WARN_BEFORE_EXPIRY).isAfter(expiry)
                     && clock.instant().isAfter(nextWarning)) {
                 nextWarning = clock.instant().plus(Duration.ofDays(1));
                 LOG.warn("node={}: its certificate is valid until {}; renew it", nodeId, expiry);
@@ -127,6 +142,35 @@ public final class Guard implements AutoCloseable {
         } catch (RuntimeException e) { // it would end the timer's task
             LOG.error("node={}: cannot check certificates and rights", nodeId, e);
         }
+    }
+
+    /** Returns why clients should avoid this node: its certificate has expired, or a majority has another access file. */
+    public Optional<String> whyNotReady() {
+        return expired().or(copies::whyNotReady);
+    }
+
+    /** Returns what an operator should correct, even if the node is ready. */
+    public List<String> warnings() {
+        return Stream.concat(failedReloads(), copies.difference().stream()).toList();
+    }
+
+    private Stream<String> failedReloads() {
+        return Stream.of(certificates, rules).filter(Objects::nonNull).flatMap(files -> files.warning().stream());
+    }
+
+    private Optional<String> expired() {
+        Instant expiry = usesTls() ? Certificates.expiry(certificates().chain()) : Instant.MAX;
+        return now().isAfter(expiry)
+                ? Optional.of("this node's own certificate expired at " + expiry + "; renew it")
+                : Optional.empty();
+    }
+
+    public AccessCopies copies() {
+        return copies;
+    }
+
+    public Instant now() {
+        return clock.instant();
     }
 
     /** Runs a task after each look at the files. */
@@ -178,10 +222,9 @@ public final class Guard implements AutoCloseable {
                 var _ = current.verify(chain, clock.instant());
                 checkedWith = current;
             }
-            Instant ownExpiry = Certificates.expiry(current.chain());
-            if (clock.instant()
-                    .isAfter(ownExpiry)) { // or it would go on leading over connections made with an earlier one
-                throw new RefusedException("this node's own certificate expired at " + ownExpiry + "; renew it");
+            Optional<String> expired = expired();
+            if (expired.isPresent()) { // or it would go on leading over connections made with an earlier one
+                throw new RefusedException(expired.get());
             }
             rules().requireNotRevoked(who);
             for (X509Certificate each : chain) {
@@ -235,6 +278,16 @@ public final class Guard implements AutoCloseable {
         refusals.inc();
         audit.refused(from, call, refusal);
         return "node " + nodeId + " refused " + call + ": " + refusal.getMessage();
+    }
+
+    /** Records that a connection is closed because its credentials no longer count. That is normal after a renewal. */
+    public void dismissed(Principal who, String from, String connection, String reason) {
+        LOG.info(
+                "node={}: closed {} of {}, which may connect again with its current credentials",
+                nodeId,
+                connection,
+                who);
+        audit.dismissed(who, from, reason);
     }
 
     public AuditLog audit() {

@@ -25,6 +25,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Verifies JSON Web Tokens with the RSA and EC keys of a local key set. Thread-safe. */
@@ -33,21 +35,52 @@ final class Jwts {
     /** How far the issuer's clock may differ. */
     private static final Duration SKEW = Duration.ofSeconds(30);
 
+    private static final Instant LATEST_EXPIRY = Instant.parse("9999-12-31T23:59:59Z");
     private static final int MOST_REMEMBERED = 1024;
 
     private final DefaultJWTProcessor<SecurityContext> signatures = new DefaultJWTProcessor<>();
+    /** Why the keys are not those in the file; empty if they are. */
+    final String flaw;
+
+    private final Path keyFile;
+    private final JWKSet keys;
     private final String issuer;
     private final String audience;
     /** By the hash of the token; empty if the signature is wrong. Every call brings its token, and a signature takes long to verify. */
     private final SequencedMap<String, Optional<JWTClaimsSet>> remembered = new LinkedHashMap<>(16, 0.75f, true);
 
-    Jwts(Path keyFile, String issuer, String audience) throws IOException {
+    /** @param previous the rules in force, if any. A wrong key set must not hold up a revocation, so their keys then stay */
+    Jwts(Path keyFile, String issuer, String audience, @Nullable AccessRules previous) throws IOException {
         this.issuer = issuer;
         this.audience = audience;
+        this.keyFile = keyFile;
+        JWKSet found;
+        String problem = "";
+        try {
+            found = read(keyFile);
+        } catch (IOException e) {
+            if (previous == null) {
+                throw e;
+            }
+            Jwts old = previous.jwts();
+            found = old != null && old.keyFile.equals(keyFile) ? old.keys : new JWKSet();
+            problem = "its rules apply, but no new keys for JWTs: " + e.getMessage();
+        }
+        this.keys = found;
+        this.flaw = problem;
+        Set<JWSAlgorithm> algorithms = new HashSet<>(JWSAlgorithm.Family.RSA);
+        algorithms.addAll(JWSAlgorithm.Family.EC);
+        signatures.setJWSKeySelector(new JWSVerificationKeySelector<>(algorithms, new ImmutableJWKSet<>(keys)));
+        signatures.setJWSTypeVerifier(
+                new DefaultJOSEObjectTypeVerifier<>(JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
+        signatures.setJWTClaimsSetVerifier(null); // done below, for each call
+    }
+
+    private static JWKSet read(Path keyFile) throws IOException {
         JWKSet keys;
         try {
             keys = JWKSet.parse(Pem.text(keyFile));
-        } catch (ParseException e) {
+        } catch (ParseException | RuntimeException e) {
             throw new IOException(
                     keyFile + " is not a JSON Web Key Set; expected {\"keys\": [...]}, as the issuer publishes it", e);
         }
@@ -58,17 +91,22 @@ final class Jwts {
                                 List.of("RSA", "EC").contains(key.getKeyType().getValue()))) {
             throw new IOException(keyFile + " has no RSA or EC key; other kinds are not supported");
         }
-        Set<JWSAlgorithm> algorithms = new HashSet<>(JWSAlgorithm.Family.RSA);
-        algorithms.addAll(JWSAlgorithm.Family.EC);
-        signatures.setJWSKeySelector(
-                new JWSVerificationKeySelector<>(algorithms, new ImmutableJWKSet<>(keys.toPublicJWKSet())));
-        signatures.setJWSTypeVerifier(
-                new DefaultJOSEObjectTypeVerifier<>(JOSEObjectType.JWT, new JOSEObjectType("at+jwt"), null));
-        signatures.setJWTClaimsSetVerifier(null); // done below, for each call
+        return keys.toPublicJWKSet();
+    }
+
+    /** Returns a line for each key. */
+    Stream<String> lines() {
+        return keys.getKeys().stream()
+                .map(key -> "JWTs of %s for %s may be signed with the key %s (%s)"
+                        .formatted(
+                                issuer,
+                                audience,
+                                Objects.requireNonNullElse(key.getKeyID(), "without an id"),
+                                AccessRules.fingerprint(new TreeMap<>(key.getRequiredParams()).toString())));
     }
 
     AccessRules.Bearer verify(String token, String hash, Instant now) throws RefusedException {
-        JWTClaimsSet claims = claims(token, hash).orElseThrow(AccessRules::unknownToken);
+        JWTClaimsSet claims = claims(token, hash).orElseThrow(() -> unverified(token));
         if (!issuer.equals(claims.getIssuer())) {
             throw wrong("iss", claims.getIssuer(), issuer);
         }
@@ -79,6 +117,9 @@ final class Jwts {
             throw wrong("exp", null, "the time at which it expires");
         }
         Instant expires = claims.getExpirationTime().toInstant();
+        if (expires.isAfter(LATEST_EXPIRY)) {
+            throw wrong("exp", expires.getEpochSecond(), "seconds since 1970, not milliseconds");
+        }
         if (now.minus(SKEW).isAfter(expires)) {
             throw new RefusedException("the JWT expired at " + expires + "; get a new one");
         }
@@ -93,6 +134,9 @@ final class Jwts {
         }
         Principal who = Principal.parse(role + ":" + Objects.requireNonNullElse(claims.getSubject(), ""))
                 .orElseThrow(() -> wrong("sub", claims.getSubject(), Principal.EXPECTED_NAME));
+        if (Principal.parse(who.name()).isPresent()) {
+            throw wrong("sub", who.name(), "a name without a role; the claim " + ROLE_CLAIM + " gives the role");
+        }
         return new AccessRules.Bearer(who, expires.toEpochMilli());
     }
 
@@ -115,6 +159,18 @@ final class Jwts {
             }
         }
         return claims;
+    }
+
+    private RefusedException unverified(String token) {
+        try {
+            String id = SignedJWT.parse(token).getHeader().getKeyID();
+            return id == null || keys.getKeyByKeyId(id) != null
+                    ? AccessRules.unknownToken()
+                    : new RefusedException("the JWT names the key " + RefusedException.quoted(id)
+                            + ", which this node does not have; update the file of jwt.keys");
+        } catch (ParseException | RuntimeException e) {
+            return AccessRules.unknownToken();
+        }
     }
 
     private static RefusedException wrong(String claim, @Nullable Object found, String expected) {

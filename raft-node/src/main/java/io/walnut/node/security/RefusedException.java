@@ -1,5 +1,6 @@
 package io.walnut.node.security;
 
+import io.walnut.text.Printable;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -29,8 +30,7 @@ public final class RefusedException extends Exception {
     static String quoted(@Nullable Object value) {
         String text = String.valueOf(value);
         return "'"
-                + EscapedText.of(
-                        text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text)
+                + Printable.of(text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text)
                 + "'";
     }
 }

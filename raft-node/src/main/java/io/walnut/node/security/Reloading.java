@@ -6,7 +6,10 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,55 +18,75 @@ final class Reloading<T> {
     private static final Logger LOG = LoggerFactory.getLogger(Reloading.class);
 
     interface Loader<T> {
-        /** Passes each file through {@code watch} before it reads it. */
-        T load(UnaryOperator<Path> watch) throws IOException;
+        /** Passes each file through {@code watch} before it reads it. {@code previous} is null the first time. */
+        T load(UnaryOperator<Path> watch, @Nullable T previous) throws IOException;
     }
 
     private final String what;
     private final Loader<T> loader;
+    private final Function<T, String> flaw;
     private volatile T value;
-    private volatile String problem = "";
+    private volatile boolean stale;
 
     // Owned by the thread that looks.
     private final Map<Path, String> stamps = new HashMap<>();
     private boolean due;
+    private String reported = "";
 
-    Reloading(String what, Loader<T> loader) throws IOException {
+    /** @param flaw says why a part of a value is still that of the previous one, or returns the empty text */
+    Reloading(String what, Loader<T> loader, Function<T, String> flaw) throws IOException {
         this.what = what;
         this.loader = loader;
-        this.value = loader.load(this::watch);
+        this.flaw = flaw;
+        this.value = loader.load(this::watch, null);
     }
 
     T get() {
         return value;
     }
 
-    boolean isStale() {
-        return !problem.isEmpty();
+    /** Says that the files are wrong, without the reason, which may quote them. */
+    Optional<String> warning() {
+        return stale ? Optional.of("this node cannot reload its " + what + "; its log says why") : Optional.empty();
     }
 
     /** Reads changed files once they are the same in two looks, so that none is half written. */
     void look(AuditLog audit) {
         if (hasChanged()) {
             due = true;
-        } else if (due) {
+            reported = "";
+        } else if (due) { // stays so after a failure, because permissions or the time may change while the files do not
             try {
-                T loaded = loader.load(this::watch);
-                if (!hasChanged()) {
-                    value = loaded;
-                    due = false;
-                    problem = "";
-                    LOG.info("reloaded the {}", what);
-                    audit.reloaded(what, "ok");
-                }
+                reload(audit);
             } catch (IOException | RuntimeException e) {
-                // Stays due, because permissions or the time may change while the files do not.
-                if (!problem.equals(String.valueOf(e.getMessage()))) {
-                    problem = String.valueOf(e.getMessage());
-                    LOG.error("cannot reload the {}, so the previous version stays in force: {}", what, problem);
-                    audit.reloaded(what, problem);
-                }
+                report(audit, "the previous version stays in force: " + e.getMessage());
             }
+        }
+    }
+
+    private void reload(AuditLog audit) throws IOException {
+        T loaded = loader.load(this::watch, value);
+        String problem = flaw.apply(loaded);
+        if (hasChanged()) {
+            reported = "";
+        } else if (problem.isEmpty()) {
+            value = loaded;
+            due = false;
+            stale = false;
+            LOG.info("reloaded the {}", what);
+            audit.reloaded(what, "ok");
+        } else if (!problem.equals(reported)) {
+            value = loaded;
+            report(audit, problem);
+        }
+    }
+
+    private void report(AuditLog audit, String problem) {
+        stale = true;
+        if (!problem.equals(reported)) {
+            reported = problem;
+            LOG.error("cannot reload the {}; {}", what, problem);
+            audit.reloaded(what, problem);
         }
     }
 

@@ -102,4 +102,14 @@ class DoorTest {
         assertThat(other.config().isAutoRead()).isTrue();
         assertThat(flood.after(2).config().isAutoRead()).isTrue();
     }
+
+    @Test
+    void aStrangerWhoseBytesWereDiscardedIsReadOnForItsTenSeconds() {
+        Connection refused = new Connection("a").sending(65_536);
+        refused.visitor.discarded();
+
+        assertThat(refused.after(9).sending(65_535).config().isAutoRead() && refused.isOpen())
+                .isTrue();
+        assertThat(refused.after(1).isOpen()).isFalse();
+    }
 }

@@ -77,6 +77,8 @@ class ClientPortTest {
                         "n1=127.0.0.1:1:2",
                         "client.port",
                         "" + FreePorts.onLoopback(1).getFirst(),
+                        "append.timeout",
+                        "60s",
                         "limits.connection-calls",
                         "" + CALLS));
         server = RpcServer.start(config, logs, metrics, Guard.start(config, metrics, InstantSource.system()), 8 << 20);
@@ -296,5 +298,51 @@ class ClientPortTest {
         assertThatThrownBy(() -> LogServiceGrpc.newBlockingStub(greedy)
                         .append(BATCH.toBuilder().setGuardedLog(padding).build()))
                 .hasMessageContaining("no padding");
+    }
+
+    /** Requests for a log that this node does not know wait aside, like those that wait for a quota. */
+    @Test
+    void requestsThatWaitAsideCostTheirConnection() {
+        var barrier = logs.holdBarriers();
+        AppendRequest large = AppendRequest.newBuilder()
+                .setLog("unknown")
+                .setBatch(Batches.of("x".repeat(3 << 20)))
+                .build();
+        for (int i = 0; i < 3; i++) { // one after the other, so that no incomplete requests add up
+            int earlier = i;
+            LoopbackCluster.await("the earlier ones wait", () -> barrier.getNumberOfDependents() == earlier);
+            var _ = call(greedy, LogServiceGrpc.getAppendStreamMethod(), large, 1);
+        }
+        awaitExpulsion();
+        barrier.complete(0);
+    }
+
+    @Test
+    void anIdleConnectionIsWeighedAgain() {
+        var barrier = logs.holdBarriers();
+        var _ = call(
+                greedy,
+                LogServiceGrpc.getAppendStreamMethod(),
+                BATCH.toBuilder().setLog("unknown").build(),
+                1);
+        LoopbackCluster.await("the request counts", () -> heldBytes() > 90_000);
+        barrier.complete(0);
+        LoopbackCluster.await("it counts no longer", () -> heldBytes() < 20_000);
+    }
+
+    private long heldBytes() {
+        return ((Number) metrics.registry()
+                        .gauge("walnut_connections_held_bytes")
+                        .getValue())
+                .longValue();
+    }
+
+    @Test
+    void strangersAreClosedFirstIfThatIsEnough() {
+        Map<String, Long> weights = Map.of("client", 100L, "stranger", 2L, "stranger with more", 3L);
+        assertThat(ClientPort.toClose(weights, name -> name.startsWith("stranger"), 5))
+                .isEqualTo("stranger with more");
+        assertThat(ClientPort.toClose(weights, name -> name.startsWith("stranger"), 6))
+                .isEqualTo("client");
     }
 }

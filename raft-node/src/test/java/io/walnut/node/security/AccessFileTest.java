@@ -24,7 +24,7 @@ class AccessFileTest {
     Path directory;
 
     private AccessRules read(String yaml) throws IOException {
-        return AccessFile.read(Files.writeString(directory.resolve("access.yaml"), yaml), file -> file);
+        return AccessFile.read(Files.writeString(directory.resolve("access.yaml"), yaml), file -> file, null);
     }
 
     @ParameterizedTest
@@ -116,6 +116,27 @@ class AccessFileTest {
             } catch (IOException | RuntimeException e) {
                 assertThat(e).as("seed " + seed).isInstanceOf(IOException.class).hasMessageContaining("access.yaml");
             }
+        }
+    }
+
+    @Test
+    void theFingerprintDependsOnTheRulesAndNotOnTheirLayout() throws IOException {
+        String rules =
+                "rights: [{who: client:a, logs: [x*, y], verbs: [read, trim]}]\nrevoked: [admin:b, serial:0f]\ntokens: [{who: client:c, sha256: "
+                        + "e".repeat(64) + "}]";
+        String fingerprint = read(rules).fingerprint();
+
+        assertThat(read("# same\r\n"
+                                + rules.replace("x*, y", "y, x*")
+                                        .replace("read, trim", "trim, Read")
+                                        .replace("0f", "F"))
+                        .fingerprint())
+                .isEqualTo(fingerprint);
+        for (String change : List.of(":a :z", "x* x", "trim alter", ":b :z", "0f 1f", ":c :z", "ee ef")) {
+            String[] words = change.split(" ", 2);
+            assertThat(read(rules.replace(words[0], words[1])).fingerprint())
+                    .as(change)
+                    .isNotEqualTo(fingerprint);
         }
     }
 }

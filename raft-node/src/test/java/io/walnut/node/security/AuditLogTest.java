@@ -106,4 +106,16 @@ class AuditLogTest {
                 .allMatch(line -> line.matches("[ \t][ -~]+"))
                 .anyMatch(line -> line.startsWith("\tat "));
     }
+
+    @Test
+    void aFloodOfChangesGoesToAFileOfItsOwn() throws Exception {
+        for (int i = 0; i < 10_000; i++) {
+            audit.changed(new Principal(Principal.Role.CLIENT, "flood"), "::1", "CreateLog", "same", "", "ok");
+        }
+        List<String> lines = linesAfterChanging("orders");
+
+        assertThat(lines.getLast()).contains("orders");
+        assertThat(Files.size(file)).isLessThan(3L * AuditLog.SHARE_BYTES);
+        assertThat(Files.readAllLines(Path.of(file + ".excess"))).hasSize(10_001 - lines.size());
+    }
 }

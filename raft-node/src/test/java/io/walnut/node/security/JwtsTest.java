@@ -23,6 +23,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.metrics.NodeMetrics;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.Date;
 import java.util.List;
@@ -75,7 +76,7 @@ class JwtsTest {
     void theSubjectIsTheNameAndOnlyItsOwnClaimGivesARole() throws Exception {
         assertThat(caller(claims()).who()).hasToString("client:orders");
         assertThat(caller(claims().claim("walnut_role", "admin")).who()).hasToString("admin:orders");
-        assertThat(caller(claims().subject("admin:root")).who()).hasToString("client:admin:root");
+        assertThatThrownBy(() -> caller(claims().subject("admin:root"))).hasMessageContaining("a name without a role");
     }
 
     @Test
@@ -85,6 +86,8 @@ class JwtsTest {
                         claims().issuer("other"),
                         "aud is '[other]'",
                         claims().audience("other"),
+                        "not milliseconds",
+                        claims().expirationTime(Date.from(Instant.ofEpochSecond(now.toEpochMilli()))),
                         "exp is missing",
                         claims().expirationTime(null),
                         "expired at",
@@ -154,5 +157,38 @@ class JwtsTest {
                         .build())
                 .hasMessageContaining("expected the path")
                 .hasMessageNotContaining(token);
+    }
+
+    @Test
+    void anUnknownKeyIsNamed() throws Exception {
+        SignedJWT token = new SignedJWT(
+                new JWSHeader.Builder(JWSAlgorithm.ES256).keyID("next").build(), claims().build());
+        token.sign(new ECDSASigner(key));
+        assertThatThrownBy(() -> caller(token.serialize())).hasMessageContaining("names the key 'next'");
+    }
+
+    @Test
+    void aBrokenKeySetKeepsTheKeysAndHoldsUpNoRevocation() throws Exception {
+        Caller revoked = caller(claims());
+        Files.writeString(keys, "{");
+        guard.look();
+        guard.look();
+        Path access = keys.resolveSibling("access.yaml");
+        Files.move(
+                Files.writeString(
+                        keys.resolveSibling("draft"), Files.readString(access).replace("former", "orders")),
+                access,
+                StandardCopyOption.ATOMIC_MOVE);
+        guard.look();
+        guard.look();
+
+        assertThat(revoked.hasLapsed()).isTrue();
+        assertThat(caller(claims().subject("mail")).who()).hasToString("client:mail");
+        assertThat(guard.warnings()).singleElement().asString().contains("cannot reload its access file");
+
+        Files.writeString(keys, new JWKSet(key).toString());
+        guard.look();
+        guard.look();
+        assertThat(guard.warnings()).isEmpty();
     }
 }

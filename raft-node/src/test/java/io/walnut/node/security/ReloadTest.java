@@ -20,12 +20,15 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Certificates and rights change while clients work. */
 class ReloadTest {
@@ -157,6 +160,7 @@ class ReloadTest {
             assertThat(cluster.audit(1))
                     .contains(
                             "\"event\":\"change\",\"who\":\"admin:former\",\"from\":\"127.0.0.1\",\"call\":\"CreateLog\",\"log\":\"log\"")
+                    .contains("\"event\":\"close\",\"who\":\"admin:former\"")
                     .doesNotContain("secret", "payload");
         }
     }
@@ -211,8 +215,44 @@ class ReloadTest {
         AtomicReference<Instant> now = new AtomicReference<>(start);
         try (Guard guard = Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), now::get)) {
             Guard.Proof member = guard.verify(Pem.certificates(files.tls(2).resolve("tls.crt")));
+            assertThat(guard.whyNotReady()).isEmpty();
             now.set(start.plusSeconds(61));
+            assertThat(guard.whyNotReady().orElseThrow()).contains("own certificate expired");
             assertThatThrownBy(member::check).hasMessageContaining("own certificate expired");
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"127.0.0.1, 127.0.0.1, 127.0.0.2", "n1.shop.example, *.Shop.example, *.example", "[::1], ::1, localhost"
+    })
+    void aRenewalMustKeepTheHostOfTheClientAddress(String host, String fits, String other) throws Exception {
+        SecureCluster files = new SecureCluster(directory, 1, "");
+        NodeConfig config = files.config(1, Map.of("cluster.peers", "n1=" + host + ":1:2"));
+        files.authority.issue(files.tls(1), "peer:n1", List.of(fits));
+        Certificates first = Certificates.read(config, file -> file, null, Instant.now());
+        files.authority.issue(files.tls(1), "peer:n1", List.of(other));
+
+        assertThatThrownBy(() -> Certificates.read(config, file -> file, first, Instant.now()))
+                .hasMessageContaining("the host of this node's client-address");
+        assertThat(Certificates.read(config, file -> file, null, Instant.now()).chain())
+                .isNotEqualTo(first.chain());
+    }
+
+    @Test
+    void eachWrongEditIsReportedOnce() throws Exception {
+        SecureCluster files = new SecureCluster(directory, 1, "");
+        Files.createDirectory(directory.resolve("n1"));
+        Guard guard = Guard.start(files.config(1, Map.of()), new NodeMetrics(), InstantSource.system());
+        try (guard) {
+            for (String wrong : List.of("revoked: [a]", "revoked: [ab]")) {
+                files.access(wrong);
+                IntStream.range(0, 4).forEach(_ -> guard.look());
+            }
+        }
+        Objects.requireNonNull(guard.audit().writer).join();
+
+        assertThat(files.audit(1).lines())
+                .hasSize(2)
+                .allMatch(line -> line.contains("the previous version stays in force"));
     }
 }

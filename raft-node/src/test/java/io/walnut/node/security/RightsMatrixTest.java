@@ -1,28 +1,36 @@
 package io.walnut.node.security;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import com.google.protobuf.UnknownFieldSet;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
+import io.grpc.ServiceDescriptor;
 import io.grpc.Status;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
+import io.grpc.reflection.v1.ServerReflectionResponse;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.CreateLogRequest;
 import io.walnut.protocol.v1.ListLogsRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.InputStream;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -70,7 +78,7 @@ class RightsMatrixTest {
             FindOffset           | read     | log: '%s'
             Read                 | read     | log: '%s'
             Tail                 | read     | log: '%s'
-            ListLogs             | known    | prefix: '%s'
+            ListLogs             | some     | prefix: '%s'
             Status               | known    |
             ServerReflectionInfo | known    | list_services: ''
             Check                | nothing  |
@@ -87,6 +95,8 @@ class RightsMatrixTest {
 
     private SecureCluster cluster;
     private Walnut admin;
+    /** The calls of all other services that the node lists. They are for operators, and need no rows. */
+    private final List<MethodDescriptor<?, ?>> adminCalls = new ArrayList<>();
 
     @BeforeAll
     void start(@TempDir Path directory) throws Exception {
@@ -104,6 +114,42 @@ class RightsMatrixTest {
         // The client retries this until the new node has switched to the state version that has settings.
         admin.alter("theirs/oldest", LogSettings.KEEP_ALL.withMaxBytes(1L << 30));
         admin.append("theirs/oldest", Record.of(new byte[1]));
+        findAdminCalls();
+    }
+
+    private void findAdminCalls() throws Exception {
+        var listed = (ServerReflectionResponse)
+                call(cluster.channel(cluster.issue("admin:root")), "", "ServerReflectionInfo", "list_services: ''")
+                        .answers
+                        .getFirst();
+        assertThat(listed).asString().contains(LogServiceGrpc.SERVICE_NAME);
+        for (var service : listed.getListServicesResponse().getServiceList()) {
+            String name = service.getName();
+            if (METHODS.values().stream().noneMatch(method -> name.equals(method.getServiceName()))) {
+                assertThat(name).startsWith("walnut.admin.v1.");
+                Class<?> stubs = Class.forName(name.replace("walnut.", "io.walnut.protocol.") + "Grpc");
+                adminCalls.addAll(((ServiceDescriptor)
+                                stubs.getMethod("getServiceDescriptor").invoke(null))
+                        .getMethods());
+            }
+        }
+    }
+
+    /** An admin makes only the calls that change nothing, because the other tests need the node. */
+    private void assertAdminCalls(ManagedChannel channel, String who) throws Exception {
+        for (MethodDescriptor<?, ?> method : adminCalls) {
+            if (!who.startsWith("admin:")) {
+                Outcome outcome = call(channel, who.equals("token") ? "secret-of-append" : "", method, "");
+                assertThat(outcome.status.getCode())
+                        .as(method.getFullMethodName())
+                        .isEqualTo(who.equals("anyone") ? Status.Code.UNAUTHENTICATED : Status.Code.PERMISSION_DENIED);
+                assertThat(outcome.answers).isEmpty();
+            } else if (method.isSafe()) {
+                assertThat(call(channel, "", method, "").status.getCode())
+                        .as(method.getFullMethodName())
+                        .isNotIn(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
+            }
+        }
     }
 
     @AfterAll
@@ -114,10 +160,15 @@ class RightsMatrixTest {
 
     private record Outcome(Status status, List<Object> answers) {}
 
-    @SuppressWarnings("unchecked")
     private static Outcome call(ManagedChannel channel, String token, String name, String... requests)
             throws Exception {
-        var method = (MethodDescriptor<Message, Object>) Objects.requireNonNull(METHODS.get(name));
+        return call(channel, token, Objects.requireNonNull(METHODS.get(name)), requests);
+    }
+
+    @SuppressWarnings("unchecked")
+    private static Outcome call(ManagedChannel channel, String token, MethodDescriptor<?, ?> any, String... requests)
+            throws Exception {
+        var method = (MethodDescriptor<Message, Object>) any;
         ClientCall<Message, Object> call = channel.newCall(method, CallOptions.DEFAULT);
         Metadata headers = new Metadata();
         if (!token.isEmpty()) {
@@ -178,6 +229,7 @@ class RightsMatrixTest {
             })
     void aCallerGetsExactlyItsRights(String who) throws Exception {
         ManagedChannel channel = cluster.channel(who.contains(":") ? cluster.issue(who) : cluster.anonymous());
+        assertAdminCalls(channel, who);
         String verb = who.equals("token") ? "append" : who.replace("client:", "");
         for (String line : CALLS.lines().toList()) {
             String[] row = line.split(" *\\| *", -1);
@@ -186,6 +238,7 @@ class RightsMatrixTest {
                         || switch (row[1]) {
                             case "nothing" -> true;
                             case "known" -> VERBS.contains(verb) || who.startsWith("peer:");
+                            case "some" -> VERBS.contains(verb);
                             case "any" -> VERBS.contains(verb) && log.equals("own/log");
                             default -> verb.equals(row[1]) && log.equals("own/log");
                         };
@@ -279,5 +332,54 @@ class RightsMatrixTest {
                 .singleElement()
                 .asString()
                 .doesNotContain("theirs");
+    }
+
+    @Test
+    void aWrongTokenIsACertainRefusalHoweverLargeTheBatch() {
+        try (Walnut client =
+                cluster.client(cluster.anonymous()).accessToken(() -> "wrong").build()) {
+            assertThatThrownBy(() -> client.append("own/large", Record.of(new byte[1 << 20])))
+                    .isInstanceOfSatisfying(
+                            WalnutException.Unauthenticated.class,
+                            e -> assertThat(e.mayHaveBeenApplied())
+                                    .as(e.getMessage())
+                                    .isFalse());
+        }
+    }
+
+    @Test
+    void aRefusedLookAtALogDoesNotAskForTheRightToDescribe() throws Exception {
+        assertThat(call(cluster.channel(cluster.issue("client:append")), "", "DescribeLog", "name: 'owner'")
+                        .status
+                        .getDescription())
+                .contains("client:append has no right on log 'owner'");
+    }
+
+    @Test
+    void theAuditLogShowsAPaddedChangeAndNoInvalidOne() throws Exception {
+        ManagedChannel channel = cluster.channel(cluster.issue("admin:padder"));
+        assertThat(call(channel, "", "CreateLog", "name: '../invalid'").status.getCode())
+                .isEqualTo(Status.Code.INVALID_ARGUMENT);
+        var padding = UnknownFieldSet.Field.newBuilder()
+                .addLengthDelimited(ByteString.copyFromUtf8("padding".repeat(1_000)))
+                .build();
+        var _ = LogServiceGrpc.newBlockingStub(channel)
+                .createLog(CreateLogRequest.newBuilder()
+                        .setName("padded")
+                        .setGuardedName("x".repeat(10_000))
+                        .setIfAbsent(true)
+                        .setUnknownFields(UnknownFieldSet.newBuilder()
+                                .addField(99, padding)
+                                .build())
+                        .build());
+
+        LoopbackCluster.await(
+                "the whole line", () -> cluster.audit(1).lines().anyMatch(line -> line.matches(".*padded.*}")));
+        assertThat(cluster.audit(1).lines())
+                .filteredOn(line -> line.contains("admin:padder"))
+                .singleElement()
+                .asString()
+                .contains("if_absent: true")
+                .doesNotContain("padding", "x".repeat(256));
     }
 }

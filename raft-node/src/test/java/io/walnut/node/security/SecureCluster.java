@@ -39,7 +39,7 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
 /** Nodes with TLS in this process, and their CA. */
-final class SecureCluster implements AutoCloseable {
+public final class SecureCluster implements AutoCloseable {
     static final List<String> HOSTS = List.of("127.0.0.1");
 
     final Path directory;
@@ -48,7 +48,7 @@ final class SecureCluster implements AutoCloseable {
     private final List<Integer> ports;
     private final Deque<AutoCloseable> opened = new ArrayDeque<>();
 
-    SecureCluster(Path directory, int members, String access) throws IOException {
+    public SecureCluster(Path directory, int members, String access) throws IOException {
         this.directory = directory;
         this.members = members;
         this.authority = DevAuthority.at(directory.resolve("ca"));
@@ -59,7 +59,7 @@ final class SecureCluster implements AutoCloseable {
         access(access);
     }
 
-    void access(String yaml) throws IOException {
+    public void access(String yaml) throws IOException {
         Files.move(
                 Files.writeString(directory.resolve("draft"), yaml),
                 directory.resolve("access.yaml"),
@@ -74,7 +74,7 @@ final class SecureCluster implements AutoCloseable {
         return ports.get(3 * (n - 1) + List.of("client", "peer", "http").indexOf(kind));
     }
 
-    NodeConfig config(int n, Map<String, String> more) throws ConfigException {
+    public NodeConfig config(int n, Map<String, String> more) throws ConfigException {
         Map<String, String> keys = new HashMap<>();
         keys.put("node.id", "n" + n);
         keys.put("node.data-dir", directory.resolve("n" + n).toString());
@@ -105,7 +105,7 @@ final class SecureCluster implements AutoCloseable {
     }
 
     /** Returns a directory with the CA's certificate and no identity. */
-    Path anonymous() {
+    public Path anonymous() {
         return directory.resolve("ca");
     }
 
@@ -119,7 +119,7 @@ final class SecureCluster implements AutoCloseable {
     }
 
     /** Connects to the first node with gRPC alone, which shows whatever certificate it is given. */
-    ManagedChannel channel(Path identity) throws Exception {
+    public ManagedChannel channel(Path identity) throws Exception {
         ManagedChannel channel = Grpc.newChannelBuilderForAddress(
                         "127.0.0.1",
                         port(1, "client"),
@@ -178,7 +178,9 @@ final class SecureCluster implements AutoCloseable {
 
     String audit(int n) {
         try {
-            return Files.readString(directory.resolve("n" + n + "/audit.log"));
+            Path excess = directory.resolve("n" + n + "/audit.log.excess");
+            return Files.readString(directory.resolve("n" + n + "/audit.log"))
+                    + (Files.exists(excess) ? Files.readString(excess) : "");
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

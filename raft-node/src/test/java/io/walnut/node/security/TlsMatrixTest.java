@@ -17,6 +17,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -250,5 +251,27 @@ class TlsMatrixTest {
         assertThatThrownBy(() -> cluster.start(
                         2, Map.of("tls.dir", identity(kind, "peer:n2").toString())))
                 .hasMessageContainingAll("node n2 cannot start", reason);
+    }
+
+    @Test
+    void aRequestRightBehindTheHandshakeIsAnsweredAfterAHalfClose() throws Exception {
+        try (Socket plain = new Socket(InetAddress.getLoopbackAddress(), cluster.port(1, "http"));
+                Socket tls = cluster.context(cluster.anonymous())
+                        .getSocketFactory()
+                        .createSocket(plain, "127.0.0.1", plain.getPort(), false)) {
+            tls.getOutputStream().write("GET /livez HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.UTF_8));
+            plain.shutdownOutput();
+            assertThat(tls.getInputStream().readNBytes(12))
+                    .asString(StandardCharsets.UTF_8)
+                    .isEqualTo("HTTP/1.1 200");
+        }
+    }
+
+    @Test
+    void aClientThatDoesNotTrustTheNodeIsNoted() throws Exception {
+        try (Walnut client = cluster.client(identity("other CA", "client:a")).build()) {
+            assertThatThrownBy(client::status).hasMessageContaining("this client refused");
+        }
+        cluster.awaitAudit(1, "may not trust this node's certificate");
     }
 }
