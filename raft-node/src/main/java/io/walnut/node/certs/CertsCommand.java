@@ -1,6 +1,9 @@
 package io.walnut.node.certs;
 
+import io.walnut.node.config.ConfigException;
+import io.walnut.node.security.AccessFile;
 import io.walnut.pem.Pem;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
@@ -31,15 +34,15 @@ import picocli.CommandLine.Spec;
         name = "certs",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        subcommands = {CertsCommand.Dev.class, CertsCommand.Token.class},
-        description = "Make certificates for development, and access tokens.")
+        subcommands = {CertsCommand.Dev.class, CertsCommand.Token.class, CertsCommand.CheckAccess.class},
+        description = "Make certificates for development and access tokens, and check access files.")
 public final class CertsCommand implements Runnable {
     @Spec
     CommandSpec spec;
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "no command given; expected one of dev, token");
+        throw new ParameterException(spec.commandLine(), "no command given; expected one of dev, token, check-access");
     }
 
     @Command(
@@ -51,7 +54,7 @@ public final class CertsCommand implements Runnable {
             })
     static final class Dev implements Callable<Integer> {
         /** Safe as the name of a directory, and short enough for a common name of 64 characters. */
-        private static final Pattern NAME = Pattern.compile("(?!ca\\.(crt|key)$)[A-Za-z0-9][A-Za-z0-9._@+-]{0,56}");
+        private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._@+-]{0,56}");
 
         private static final Pattern HOST =
                 Pattern.compile("(\\*\\.)?([A-Za-z0-9-]{1,63}\\.)*(?!\\d+$)[A-Za-z0-9-]{1,63}");
@@ -63,7 +66,7 @@ public final class CertsCommand implements Runnable {
                 names = "--node",
                 paramLabel = "ID[=HOST,...]",
                 description =
-                        "A node, and the hosts by which clients reach it besides localhost. '*' is for all nodes, in DIR/nodes.")
+                        "A node, and the hosts by which clients reach it besides localhost (default: those that it had). '*' is for all nodes, in DIR/nodes.")
         List<String> nodes = new ArrayList<>();
 
         @Option(
@@ -89,10 +92,13 @@ public final class CertsCommand implements Runnable {
             Map<Path, Wanted> all = new LinkedHashMap<>();
             for (String node : usual ? List.of("n1", "n2", "n3") : nodes) {
                 String[] parts = node.split("=", 2);
+                String name = parts[0].equals("*") ? "nodes" : parts[0];
                 add(
                         all,
-                        parts[0].equals("*") ? "nodes" : parts[0],
-                        new Wanted("peer:" + parts[0], parts.length == 1 ? DevAuthority.LOOPBACK : hosts(parts[1])));
+                        name,
+                        new Wanted(
+                                "peer:" + parts[0],
+                                parts.length == 1 ? DevAuthority.hostsIn(directory.resolve(name)) : hosts(parts[1])));
             }
             for (String name : clients) {
                 add(all, name, new Wanted("client:" + name, List.of()));
@@ -114,6 +120,9 @@ public final class CertsCommand implements Runnable {
         }
 
         private void add(Map<Path, Wanted> all, String name, Wanted wanted) throws IOException {
+            if (List.of("ca.crt", "ca.key").contains(name)) {
+                throw wrong("'" + name + "' is a file of the authority; choose another name");
+            }
             if (!NAME.matcher(name).matches()) {
                 throw wrong(
                         "'" + name
@@ -194,6 +203,32 @@ public final class CertsCommand implements Runnable {
                             "  - {who: \"%s\", sha256: \"%s\"}%n",
                             who, HexFormat.of().formatHex(hash));
             return 0;
+        }
+    }
+
+    @Command(
+            name = "check-access",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Check an access file and its key set, and print its rules and its fingerprint.",
+                "Exit code 2: a node would not accept the file."
+            })
+    static final class CheckAccess implements Callable<Integer> {
+        @Parameters(paramLabel = "FILE", description = "The access file.")
+        Path file;
+
+        @Spec
+        CommandSpec spec;
+
+        @Override
+        public Integer call() {
+            try {
+                AccessFile.check(file).forEach(spec.commandLine().getOut()::println);
+                return 0;
+            } catch (ConfigException e) {
+                spec.commandLine().getErr().println("walnut: " + Printable.of(String.valueOf(e.getMessage())));
+                return spec.exitCodeOnInvalidInput();
+            }
         }
     }
 }

@@ -16,9 +16,12 @@ import java.security.spec.ECGenParameterSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Base64;
+import java.util.Collection;
 import java.util.Date;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x500.X500NameBuilder;
 import org.bouncycastle.asn1.x500.style.BCStyle;
@@ -51,8 +54,11 @@ public final class DevAuthority {
 
     private final X509Certificate certificate;
     private final PrivateKey key;
+    /** The text of ca.crt, which has a second CA while one replaces the other. */
+    private final String trusted;
 
-    private DevAuthority(X509Certificate certificate, PrivateKey key) {
+    private DevAuthority(X509Certificate certificate, PrivateKey key, String trusted) {
+        this.trusted = trusted;
         this.certificate = certificate;
         this.key = key;
     }
@@ -66,9 +72,36 @@ public final class DevAuthority {
             }
             create(directory);
         }
-        X509Certificate certificate =
-                Pem.certificates(directory.resolve(Pem.CA_FILE)).getFirst();
-        return new DevAuthority(certificate, Pem.privateKey(directory.resolve(KEY_FILE), certificate));
+        Path file = directory.resolve(Pem.CA_FILE);
+        IOException mismatch = null;
+        for (X509Certificate each : Pem.certificates(file)) {
+            try {
+                return new DevAuthority(each, Pem.privateKey(directory.resolve(KEY_FILE), each), Pem.text(file));
+            } catch (IOException e) {
+                mismatch = e;
+            }
+        }
+        throw Objects.requireNonNull(mismatch);
+    }
+
+    /** Returns the hosts of the certificate in a directory, if there is one, and those of loopback. */
+    static List<String> hostsIn(Path directory) throws IOException {
+        Path file = directory.resolve(Pem.CERTIFICATE_FILE);
+        try {
+            Collection<List<?>> names =
+                    Files.exists(file) ? Pem.certificates(file).getFirst().getSubjectAlternativeNames() : null;
+            return names == null
+                    ? LOOPBACK
+                    : Stream.concat(
+                                    names.stream()
+                                            .map(name -> String.valueOf(name.get(1)))
+                                            .filter(host -> !host.equals("0:0:0:0:0:0:0:1")),
+                                    LOOPBACK.stream())
+                            .distinct()
+                            .toList();
+        } catch (GeneralSecurityException e) {
+            throw new IOException(file + " has malformed host names; delete it", e);
+        }
     }
 
     private static void create(Path directory) throws IOException {
@@ -101,7 +134,8 @@ public final class DevAuthority {
     }
 
     /**
-     * Writes a new key, its certificate and that of the authority into a directory, and returns the directory.
+     * Writes a new key, its certificate and that of the authority into a directory, and returns the directory. A ca.crt that
+     * already has this authority stays as it is.
      *
      * @param who the common name, such as {@code client:orders}
      * @param hosts the names and addresses under which clients reach a node; empty for a client
@@ -139,7 +173,10 @@ public final class DevAuthority {
                                 .toArray(GeneralName[]::new)));
             }
             byte[] signed = sign(draft, key).getEncoded();
-            write(directory.resolve(Pem.CA_FILE), "CERTIFICATE", certificate.getEncoded());
+            Path authorities = directory.resolve(Pem.CA_FILE);
+            if (!Files.exists(authorities) || !Pem.certificates(authorities).contains(certificate)) {
+                replace(authorities, trusted);
+            }
             write(
                     directory.resolve(Pem.KEY_FILE),
                     "PRIVATE KEY",

@@ -89,4 +89,32 @@ class CertsCommandTest {
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(dir.resolve(file))))
                 .isEqualTo("rw-------");
     }
+
+    @Test
+    void aRenewalKeepsTheHostsAndASecondAuthority() throws Exception {
+        certs(0, "dev DIR --node n1=a.example,10.0.0.1");
+        var hosts = List.copyOf(certificate("n1/tls.crt").getSubjectAlternativeNames());
+        DevAuthority.at(dir.resolve("next"));
+        String both = Files.readString(dir.resolve("next/ca.crt")) + Files.readString(dir.resolve("ca.crt"));
+        Files.writeString(dir.resolve("n1/ca.crt"), both);
+
+        certs(0, "dev DIR --node n1");
+        assertThat(certificate("n1/tls.crt").getSubjectAlternativeNames()).containsExactlyElementsOf(hosts);
+        assertThat(dir.resolve("n1/ca.crt")).hasContent(both);
+
+        Files.writeString(dir.resolve("ca.crt"), both);
+        assertThat(certs(0, "dev DIR --node n1=b.example --client new")).doesNotContain("a.example");
+        assertThat(dir.resolve("new/ca.crt")).hasContent(both);
+    }
+
+    @Test
+    void anAccessFileIsCheckedWithItsKeySet() throws Exception {
+        Path file = Files.writeString(dir.resolve("access.yaml"), "rights: [{who: client:a, logs: x/*, verbs: read}]");
+        assertThat(certs(0, "check-access DIR/access.yaml"))
+                .contains("client:a has [describe, read, status] on x/*", "fingerprint 795be06d5e05");
+        Files.writeString(file, "revoked: [alice]");
+        assertThat(certs(2, "check-access DIR/access.yaml")).contains("access.yaml line 1");
+        Files.writeString(file, "jwt: {keys: keys.json, issuer: a, audience: b}");
+        assertThat(certs(2, "check-access DIR/access.yaml")).contains("keys.json does not exist");
+    }
 }
