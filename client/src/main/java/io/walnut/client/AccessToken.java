@@ -17,6 +17,7 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import org.slf4j.LoggerFactory;
 
 /** Adds the current access token to every call. No message quotes a token, not even a malformed one. */
 final class AccessToken extends CallCredentials implements ClientInterceptor {
@@ -37,6 +38,10 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
 
     static AccessToken in(Path file) {
         Reloading<String> token = new Reloading<>(List.of(file), () -> read(file));
+        if (Pem.isReadableByAll(file)) {
+            LoggerFactory.getLogger(AccessToken.class)
+                    .warn("every user of this machine may read {}; set its mode to 0600", file);
+        }
         return new AccessToken(
                 () -> {
                     token.refresh(() -> {});

@@ -2,6 +2,8 @@ package io.walnut.cli.context;
 
 import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
+import io.walnut.pem.Pem;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -88,14 +90,20 @@ public final class CredentialOptions {
         return found;
     }
 
-    /** Merges settings, of which earlier ones take precedence. A directory hides all later TLS settings, and a token all later tokens. */
+    /**
+     * Merges settings, of which earlier ones take precedence. A directory hides all later TLS settings. A token or a certificate hides
+     * all later tokens, because a node would prefer them to the certificate.
+     */
     public static Map<String, String> merge(List<Map<String, String>> sources) {
         Map<String, String> merged = new HashMap<>();
         for (Map<String, String> source : sources) {
             boolean hasTls = merged.containsKey(DIR);
-            boolean hasToken = merged.containsKey(TOKEN) || merged.containsKey(TOKEN_FILE);
+            boolean hasIdentity = merged.containsKey(TOKEN)
+                    || merged.containsKey(TOKEN_FILE)
+                    || merged.containsKey(CERT)
+                    || (hasTls && Files.exists(Path.of(merged.get(DIR), Pem.CERTIFICATE_FILE)));
             source.forEach((setting, value) -> {
-                if (setting.startsWith(TOKEN) ? !hasToken : !hasTls) {
+                if (setting.startsWith(TOKEN) ? !hasIdentity : !hasTls) {
                     merged.putIfAbsent(setting, value);
                 }
             });
