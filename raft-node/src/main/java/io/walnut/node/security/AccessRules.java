@@ -8,9 +8,9 @@ import java.time.Instant;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Set;
-import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -79,8 +79,8 @@ record AccessRules(
     }
 
     /** Returns the rules in words. Nodes compare a hash of these, so other words would look like other rules during an upgrade. */
-    SortedSet<String> lines() {
-        SortedSet<String> lines = new TreeSet<>();
+    NavigableSet<String> lines() {
+        NavigableSet<String> lines = new TreeSet<>();
         grants.forEach((who, given) -> given.forEach(grant -> lines.add(who + " has "
                 + grant.rights.stream().map(Right::toString).sorted().toList() + " on " + grant.logs.name()
                 + (grant.logs.isPrefix() ? "*" : ""))));

@@ -62,6 +62,8 @@ class AccessCopiesTest {
                     () -> assertDoesNotThrow(() -> SecureCluster.get(
                                     cluster.socket(cluster.issue("admin:root"), "http"), "/metrics", ""))
                             .contains("\nwalnut_access_file_differs 1"));
+            LoopbackCluster.await(
+                    "the alarm", () -> with.health().alarms().toString().contains("security"));
             LoopbackCluster.await("the others are ready", () -> with.health().ready());
         }
     }
