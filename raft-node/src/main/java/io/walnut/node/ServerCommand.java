@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Level;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.ConfigPrinter;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.security.AccessFile;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -69,7 +70,11 @@ public final class ServerCommand implements Callable<Integer> {
                 return 0;
             }
             redirectJdkLogging();
-            run(NodeConfig.load(file, environment, flags));
+            NodeConfig config = NodeConfig.load(file, environment, flags);
+            if (config.security().accessFile().isPresent()) {
+                var _ = AccessFile.check(config.security().accessFile().get());
+            }
+            run(config);
             return 0;
         } catch (ConfigException e) {
             spec.commandLine().getErr().println("walnut: " + e.getMessage());

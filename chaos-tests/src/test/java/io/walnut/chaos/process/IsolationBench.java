@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Measures what slow readers, stopped readers and floods cost another client, on three node processes with quotas. Quiet and
  * disturbed phases alternate, so that a change in the machine's speed affects both. A benchmark, not a test: its name keeps it out
- * of the build.
+ * of the build. {@code -Drow=garbage} measures one row alone.
  *
  * <pre>{@code mvn -pl chaos-tests -am test -Dtest=IsolationBench -Dsurefire.failIfNoSpecifiedTests=false}</pre>
  */
@@ -69,12 +69,14 @@ class IsolationBench {
 
     @Test
     void measure(@TempDir Path directory) throws Exception {
-        List<Row> rows = List.of(
-                new Row("slow readers", 3, reader(Duration.ofMillis(20))),
-                new Row("stopped readers", 3, reader(Duration.ofHours(1))),
-                new Row("flood of bytes", 4, flood(64 << 10)),
-                new Row("flood of requests", 32, flood(10)),
-                new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)));
+        List<Row> rows = Stream.of(
+                        new Row("slow readers", 3, reader(Duration.ofMillis(20))),
+                        new Row("stopped readers", 3, reader(Duration.ofHours(1))),
+                        new Row("flood of bytes", 4, flood(64 << 10)),
+                        new Row("flood of requests", 32, flood(10)),
+                        new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)))
+                .filter(row -> row.name.contains(System.getProperty("row", "")))
+                .toList();
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .with("quota.client-bytes", QUOTA_BYTES)
                 .with("quota.client-requests", QUOTA_REQUESTS);

@@ -72,6 +72,7 @@ public final class AlarmWatch {
 
     private static int troubles(RaftGroupNode self) {
         return (self.storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
+                | (self.hasSecurityWarnings() ? Alarm.Kind.SECURITY.bit() : 0)
                 | (self.slowDisk().isPresent() ? Alarm.Kind.SLOW_DISK.bit() : 0)
                 | (self.damagedPlaces() > 0 ? Alarm.Kind.DAMAGE.bit() : 0);
     }

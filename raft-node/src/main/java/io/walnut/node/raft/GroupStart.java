@@ -124,6 +124,7 @@ final class GroupStart {
                 node.snapshotTimer().check();
             });
             every(timer, SECOND, node::checkAlive);
+            every(timer, AccessSurvey.EVERY, () -> AccessSurvey.ask(division, options.guard()));
             every(timer, SECOND, stateMachine::measureWal);
 
             lessOftenWhenIdle(timer, DiskRoom.LOOK_EVERY, node.watch(), room::look);
@@ -152,6 +153,7 @@ final class GroupStart {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
         interceptors.addAll(members.interceptors());
+        interceptors.add(AccessSurvey.answers(options.guard()));
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));

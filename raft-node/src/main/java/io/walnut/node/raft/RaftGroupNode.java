@@ -223,7 +223,9 @@ public final class RaftGroupNode implements AutoCloseable {
             return List.of("this node waits for the promoted records; a member that has them must be running");
         }
         Optional<String> late = info.getLeaderId() == null ? Optional.empty() : stale().map(why -> "this node " + why);
-        return Stream.concat(membership.trouble().or(this::missingEntries).stream(), slowDisk().or(() -> late).stream())
+        return Stream.concat(
+                        options.guard().whyNotReady().or(membership::trouble).or(this::missingEntries).stream(),
+                        slowDisk().or(() -> late).stream())
                 .toList();
     }
 
@@ -354,6 +356,10 @@ public final class RaftGroupNode implements AutoCloseable {
 
     SnapshotTimer snapshotTimer() {
         return snapshotTimer;
+    }
+
+    boolean hasSecurityWarnings() {
+        return !options.guard().warnings().isEmpty();
     }
 
     MemberWatch watch() {

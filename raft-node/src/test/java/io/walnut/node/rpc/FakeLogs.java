@@ -47,6 +47,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     private boolean holding;
     private volatile boolean leader = true;
     private volatile boolean reachable = true;
+    private volatile CompletableFuture<Integer> barrier = CompletableFuture.completedFuture(0);
     private long applied;
     private long lastId;
 
@@ -205,7 +206,13 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
             }
             Created _ = create(name, Map.of(), false).join();
         }
-        return CompletableFuture.completedFuture(null);
+        return barrier;
+    }
+
+    /** Makes barriers wait until the caller completes the result. */
+    CompletableFuture<Integer> holdBarriers() {
+        barrier = new CompletableFuture<>();
+        return barrier;
     }
 
     /** Another node has created the log, after a delete where there was one; this node learns of it with the next barrier. */
