@@ -47,7 +47,7 @@ class MembershipTest {
     }
 
     @Test
-    void oneNodeGrowsToThreeAndIsReplacedWithoutAChangeOfAnyFile() throws Exception {
+    void oneNodeGrowsIsReplacedAndItsSuccessorsMove() throws Exception {
         keys.put("cluster.peers", address("n1"));
         start("n1", "n2");
         try (Walnut walnut = connect("n1")) {
@@ -72,8 +72,12 @@ class MembershipTest {
                     "the replacement",
                     () -> states(new ClusterMembers(walnut).list()).equals("n2=voter n3=voter"));
             await("the removed node knows", () -> reason("n1").contains("not a member"));
-            stopAll();
-            start("n2", "n3");
+            }
+stopAll();
+ports.clear(); // the whole cluster moves
+keys.putAll(Map.of("cluster.peers", address("n2") + "," + address("n3"), "cluster.override-addresses", "true"));
+start("n2", "n3");
+try (Walnut walnut = connect("n3")) {
             walnut.append("log", Record.of(new byte[] {2}));
             try (LogReader reader = walnut.read("log", ReadOptions.from(0).at(endpoint("n3")))) {
                 assertThat(reader).extracting(record -> (int) record.value()[0]).containsExactly(1, 2);

@@ -173,7 +173,12 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
                 case AppendEntriesRequestProto _, InstallSnapshotRequestProto _
                 when !hasFollowed ->
                     throw new IOException("node " + view.self + " has just started, and waits for a heartbeat");
-                case RequestVoteRequestProto vote -> vote(call, vote, next);
+                case InstallSnapshotRequestProto _ -> {
+var reply = next.handle(call);
+changed();
+yield reply;
+}
+case RequestVoteRequestProto vote -> vote(call, vote, next);
                 default -> next.handle(call);
             };
         } catch (IOException e) {
