@@ -56,6 +56,11 @@ class MembershipTest {
             walnut.append("log", Record.of(new byte[] {1}));
             assertThat(reason("n2")).contains("not a member");
             assertThatThrownBy(() -> members.remove("n1")).hasMessageContaining("last voter");
+            assertThatThrownBy(() -> members.add(ClusterMembers.Node.parse(address("n2"))))
+                    .hasMessageContaining("second cluster");
+            stop("n1");
+            keys.put("cluster.join", "always");
+            start("n1");
             assertThat(cli("n1", "add", address("n2"), "--no-wait")).isZero();
             assertThat(cli("n1", "replace", "n1", address("n3"), "--wait", "1ms"))
                     .isEqualTo(ExitCode.OUTCOME_UNKNOWN);
@@ -72,12 +77,12 @@ class MembershipTest {
                     "the replacement",
                     () -> states(new ClusterMembers(walnut).list()).equals("n2=voter n3=voter"));
             await("the removed node knows", () -> reason("n1").contains("not a member"));
-            }
-stopAll();
-ports.clear(); // the whole cluster moves
-keys.putAll(Map.of("cluster.peers", address("n2") + "," + address("n3"), "cluster.override-addresses", "true"));
-start("n2", "n3");
-try (Walnut walnut = connect("n3")) {
+        }
+        stopAll();
+        ports.clear(); // the whole cluster moves
+        keys.putAll(Map.of("cluster.peers", address("n2") + "," + address("n3"), "cluster.override-addresses", "true"));
+        start("n2", "n3");
+        try (Walnut walnut = connect("n3")) {
             walnut.append("log", Record.of(new byte[] {2}));
             try (LogReader reader = walnut.read("log", ReadOptions.from(0).at(endpoint("n3")))) {
                 assertThat(reader).extracting(record -> (int) record.value()[0]).containsExactly(1, 2);

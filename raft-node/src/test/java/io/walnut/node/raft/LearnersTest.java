@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.members.Orders;
+import io.walnut.node.raft.snapshot.SnapshotReceiver;
+import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -25,6 +27,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionPause;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -119,12 +122,12 @@ class LearnersTest {
     }
 
     @Test
-    void aRepeatedRequestDoesNotUndoALaterChange() throws Exception {
+    void theConfigurationFollowsTheLogAfterRepeatedAndTruncatingRequests() throws Exception {
         try (LoopbackCluster cluster = start(2)) {
             RaftServer.Division leader = cluster.node(cluster.awaitLeader()).division();
             RaftGroupNode follower = cluster.node(cluster.aFollower());
             lost = (_, call) ->
-                    !(call.request() instanceof AppendEntriesRequestProto request && request.getLeaderTerm() == 100);
+                    !(call.request() instanceof AppendEntriesRequestProto request && request.getLeaderTerm() >= 100);
             var request = AppendEntriesRequestProto.newBuilder()
                     .setServerRequest(ClientProtoUtils.toRaftRpcRequestProtoBuilder(
                             leader.getMemberId(), follower.division().getId()))
@@ -143,6 +146,29 @@ class LearnersTest {
             leader.getRaftServer().getServerRpc().appendEntries(early);
 
             assertThat(follower.division().getRaftConf().getLogEntryIndex()).isEqualTo(last.getIndex() + 2);
+
+            request.clearEntries().setLeaderTerm(101);
+            for (int i = 1; i <= 3; i++) {
+                request.addEntries(LogProtoUtils.toLogEntryProto(leader.getRaftConf(), 101L, last.getIndex() + i));
+            }
+            leader.getRaftServer().getServerRpc().appendEntries(request.build());
+            assertThat(follower.division().getRaftConf().getLogEntryIndex()).isEqualTo(last.getIndex() + 3);
+        }
+    }
+
+    @Test
+    void aRemovedMemberMayOnlyAskWhoTheMembersAre() throws Exception {
+        try (LoopbackCluster cluster = start(2)) {
+            String leader = cluster.awaitLeader();
+            String removed = cluster.aFollower();
+            order(cluster.node(leader), 1, () -> orders(cluster).remove(removed));
+            RaftServer.Division asking = cluster.node(removed).division();
+
+            assertThat(PeerRequests.call(asking, leader, "members", ByteString.EMPTY)
+                            .join())
+                    .isNotEmpty();
+            assertThatThrownBy(PeerRequests.call(asking, leader, SnapshotReceiver.REQUESTS, ByteString.EMPTY)::join)
+                    .hasMessageContaining("only to members");
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -174,11 +175,14 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
                 when !hasFollowed ->
                     throw new IOException("node " + view.self + " has just started, and waits for a heartbeat");
                 case InstallSnapshotRequestProto _ -> {
-var reply = next.handle(call);
-changed();
-yield reply;
-}
-case RequestVoteRequestProto vote -> vote(call, vote, next);
+                    var reply = next.handle(call);
+                    changed();
+                    yield reply;
+                }
+                case RequestVoteRequestProto vote -> vote(call, vote, next);
+                case RaftClientRequestProto _
+                when view.latest().find(call.from()).isEmpty() && !view.leader().equals(Optional.of(call.from())) ->
+                    throw new IOException("node " + view.self + " serves this request only to members");
                 default -> next.handle(call);
             };
         } catch (IOException e) {

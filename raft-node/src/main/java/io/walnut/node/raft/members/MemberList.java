@@ -19,7 +19,7 @@ import org.apache.ratis.server.RaftConfiguration;
  * @param index of the entry; -1 for the list in the configuration file
  * @param history a random id that tells this group from others with the same cluster id; empty in entries of older versions
  * @param since the index of the first entry with that id
- * @param solitary whether the group has never had a second member
+ * @param solitary whether the group is known never to have had a second member
  */
 record MemberList(long index, String history, long since, boolean solitary, List<Member> members) {
     MemberList {
@@ -86,7 +86,7 @@ record MemberList(long index, String history, long since, boolean solitary, List
     /** Returns this list as the content of a new entry. */
     MemberList at(long newIndex) {
         return history.isEmpty()
-                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, members.size() == 1, members)
+                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, false, members)
                 : new MemberList(newIndex, history, since, solitary && members.size() == 1, members);
     }
 

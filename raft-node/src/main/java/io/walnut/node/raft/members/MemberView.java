@@ -124,6 +124,11 @@ final class MemberView {
                         .toList();
     }
 
+    /** Whether this node, after the loss of its disk, would found a group without asking anybody. */
+    boolean foundsAlone() {
+        return !joins && file.members().size() == 1;
+    }
+
     boolean isOnlyVoter() {
         return own().voters().equals(List.of(self));
     }

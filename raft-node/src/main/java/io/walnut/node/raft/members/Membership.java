@@ -35,6 +35,10 @@ import org.slf4j.LoggerFactory;
 public final class Membership {
     private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
 
+    static final String FOUNDS_ALONE =
+            "lists only itself in cluster.peers, so it would found a second cluster if it lost its disk;"
+                    + " restart it with cluster.join=always";
+
     private final MemberView view;
     private final Search search;
     private final DirectoryGuard guard;
@@ -104,6 +108,11 @@ public final class Membership {
         return matches;
     }
 
+    /** Returns the random id that tells this group from others with the same cluster id; empty while it is not certain. */
+    public String history() {
+        return view.history();
+    }
+
     public Orders orders() {
         return Objects.requireNonNull(orders);
     }
@@ -120,7 +129,7 @@ public final class Membership {
     }
 
     public List<PeerCall.Interceptor> interceptors() {
-        return List.of(guard, PeerRequests.serve(Report.REQUEST, (_, _) -> report().encode()));
+        return List.of(PeerRequests.serve(Report.REQUEST, (_, _) -> report().encode()), guard);
     }
 
     public void attach(RaftServer.Division division) {
@@ -156,7 +165,8 @@ public final class Membership {
         try {
             closeOldConnections();
             search.look();
-            String trouble = trouble().orElse("");
+            String trouble =
+                    trouble().orElse(view.foundsAlone() && members().size() > 1 ? "this node " + FOUNDS_ALONE : "");
             if (!trouble.isEmpty() && !trouble.equals(logged)) {
                 LOG.warn("node={}: {}", view.self, trouble);
             }

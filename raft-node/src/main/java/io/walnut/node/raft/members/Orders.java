@@ -67,6 +67,9 @@ public final class Orders {
         return change(now -> {
             Optional<Member> existing = now.find(wanted.id());
             Member added = existing.map(member -> member.atAddressesOf(wanted)).orElse(wanted);
+            if (existing.isEmpty() && view.foundsAlone()) {
+                throw new OrderRefusedException(view.self + " " + Membership.FOUNDS_ALONE);
+            }
             if (existing.isEmpty() && now.members().size() >= MAX_MEMBERS) {
                 throw new OrderRefusedException(
                         "the cluster has " + MAX_MEMBERS + " members, which is the limit; remove one first");

@@ -19,7 +19,7 @@ final class Search {
     private final CountDownLatch looked = new CountDownLatch(1);
 
     private volatile boolean founded;
-    private volatile boolean turnedAway;
+    private volatile List<String> turnedAwayBy = List.of();
     private volatile @Nullable String unreachable;
 
     private @Nullable Member leader;
@@ -32,10 +32,10 @@ final class Search {
 
     void look() throws InterruptedException {
         if (view.isSettled()) {
-            turnedAway = false;
+            turnedAwayBy = List.of();
         } else {
             Survey survey = Survey.of(view, view.contacts());
-            turnedAway = survey.wasTurnedAway();
+            turnedAwayBy = survey.turnedAwayBy();
             survey.reports().values().stream()
                     .filter(Report::founded)
                     .map(report -> MemberList.of(report.configuration()))
@@ -75,14 +75,19 @@ final class Search {
 
     /** Whether another node has shown that the group exists already. */
     boolean foundGroup() {
-        return founded || turnedAway;
+        return founded || !turnedAwayBy.isEmpty();
     }
 
     Optional<String> trouble() {
-        if (view.leader().isEmpty()
-                && (turnedAway || view.latest().find(view.self).isEmpty())) {
+        if (view.leader().isEmpty() && view.latest().find(view.self).isEmpty()) {
             return Optional.of(
                     "this node is not a member of the cluster; add it with 'walnut cluster add', or stop it");
+        }
+        List<String> refusing = turnedAwayBy;
+        if (view.leader().isEmpty() && !refusing.isEmpty()) {
+            return Optional.of("this node is not a member according to " + String.join(", ", refusing)
+                    + "; if it was removed or never added, add it with 'walnut cluster add' or stop it."
+                    + " If a node has only missed its joining, restart that node with this one in cluster.peers");
         }
         return Optional.ofNullable(unreachable);
     }

@@ -56,9 +56,12 @@ record Survey(Map<String, Report> reports, Map<String, String> failures) {
         return failure.contains("is not the greeting") || failure.contains("does not know this request");
     }
 
-    /** Whether a node has refused the connection, as one with TLS does unless the caller is a member. */
-    boolean wasTurnedAway() {
-        return failures.values().stream()
-                .anyMatch(failure -> failure.startsWith("refused") && failure.contains("is not a member"));
+    /** Returns the nodes that have refused the connection, as those with TLS do unless they know the caller as a member. */
+    List<String> turnedAwayBy() {
+        return failures.entrySet().stream()
+                .filter(each ->
+                        each.getValue().startsWith("refused") && each.getValue().contains("is not a member"))
+                .map(Map.Entry::getKey)
+                .toList();
     }
 }

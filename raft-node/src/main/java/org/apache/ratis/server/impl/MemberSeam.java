@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +17,7 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -183,25 +185,38 @@ public final class MemberSeam {
     }
 
     /**
-     * Takes the configurations from the log again. Ratis forgets those after the first entry of a request, even if the request
-     * is a repeated one that truncates nothing. To be called in the thread that appends.
+     * Takes the configurations from the log again. Ratis replaces them with those of a request, even if that is a repeated one
+     * that truncates nothing, or if the log then refuses it. To be called in the thread that appends.
      *
-     * @param first the index of the first entry of the request
      * @param latest the index of the configuration before the request
      */
-    public static void keepConfigurations(RaftServer.Division division, long first, long latest) throws IOException {
+    public static void keepConfigurations(RaftServer.Division division, List<LogEntryProto> sent, long latest)
+            throws IOException {
+        if (latest < sent.getFirst().getIndex() && sent.stream().noneMatch(LogEntryProto::hasConfigurationEntry)) {
+            return;
+        }
         RaftServerImpl server = (RaftServerImpl) division;
         RaftLog log = server.getRaftLog();
         synchronized (server) {
-            long from = Math.max(server.getRaftConf().getLogEntryIndex() + 1, log.getStartIndex());
-            for (long index = Math.max(first, from); index <= latest && index < log.getNextIndex(); index++) {
-                LogEntryHeader[] header = log.getEntries(index, index + 1);
-                if (header != null
-                        && header.length > 0
-                        && header[0].getLogEntryBodyCase() == LogEntryProto.LogEntryBodyCase.CONFIGURATIONENTRY) {
-                    server.getState().setRaftConf(LogProtoUtils.toRaftConfiguration(log.get(index)));
+            long from = Math.max(
+                    sent.getFirst().getIndex(),
+                    Math.max(log.getStartIndex(), server.getState().getSnapshotIndex() + 1));
+            long end = Math.min(Math.max(latest, sent.getLast().getIndex()) + 1, log.getNextIndex());
+            List<RaftConfiguration> found = new ArrayList<>();
+            for (LogEntryHeader header : from < end ? log.getEntries(from, end) : new LogEntryHeader[0]) {
+                if (header.getLogEntryBodyCase() == LogEntryProto.LogEntryBodyCase.CONFIGURATIONENTRY) {
+                    found.add(LogProtoUtils.toRaftConfiguration(log.get(header.getIndex())));
                 }
             }
+            // Threads without the lock would see an older configuration in between.
+            if (found.isEmpty() || !asEntry(found.getLast()).equals(asEntry(server.getRaftConf()))) {
+                server.getState().truncate(from);
+                found.forEach(server.getState()::setRaftConf);
+            }
         }
+    }
+
+    private static LogEntryProto asEntry(RaftConfiguration configuration) {
+        return LogProtoUtils.toLogEntryProto(configuration, null, configuration.getLogEntryIndex());
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.members;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
@@ -58,5 +59,12 @@ class FitnessTest {
         fitness.requireSafe(THREE, THREE.without("c"));
         assertThatThrownBy(() -> fitness.requireSafe(THREE, THREE.without("b")))
                 .hasMessageContaining("upgrade all members");
+    }
+
+    @Test
+    void aLogOfAnOlderVersionIsNotTakenForOneThatWasAlwaysAlone() {
+        MemberList stamped = new MemberList(5, "", 0, false, List.of(member("a"))).at(6);
+        assertThat(stamped.history()).isNotEmpty();
+        assertThat(stamped.solitary()).isFalse();
     }
 }
