@@ -93,11 +93,15 @@ final class PeerService implements PeerCall.Handler {
         SteadyFollower steady = SteadyFollower.begin(division, request);
         if (steady == null) {
             long configuration = division.getRaftConf().getLogEntryIndex();
-            var reply = running.run(() ->
-                    JavaUtils.callAsUnchecked(() -> server.appendEntriesAsync(request), CompletionException::new));
-            MemberSeam.keepConfigurations(division, request.getEntries(0).getIndex(), configuration);
-            roster.changed();
-            return reply;
+            try {
+                return running.run(() ->
+                        JavaUtils.callAsUnchecked(() -> server.appendEntriesAsync(request), CompletionException::new));
+            } finally {
+                if (!roster.equals(Roster.NONE)) {
+                    MemberSeam.keepConfigurations(division, request.getEntriesList(), configuration);
+                    roster.changed();
+                }
+            }
         }
         CompletableFuture<Long> durable;
         try {
