@@ -2,11 +2,19 @@ package io.walnut.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.cli.ExitCode;
 import io.walnut.cli.storage.ClusterHash;
+import io.walnut.cli.storage.HashCommand;
 import io.walnut.client.Record;
 import io.walnut.protocol.admin.v1.HashRequest;
 import io.walnut.protocol.admin.v1.HashResponse;
 import io.walnut.protocol.admin.v1.HashServiceGrpc;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalOptions;
+import io.walnut.wal.WalRecord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,7 +54,32 @@ class ClusterHashTest {
             cluster.walnut.delete("z");
             assertThat(cluster.hash().hash()).isEqualTo(one);
             cluster.stop(3);
-            assertThat(ClusterHash.of(cluster.walnut).agrees()).isFalse();
+            alterWithGoodChecksums(cluster.group(3).resolve("wal"));
+            cluster.start(3);
+            cluster.awaitReady();
+            assertThat(cluster.hash().agrees()).isFalse();
+            assertThat(cluster.run(HashCommand::new)).satisfies(ran -> {
+                assertThat(ran.exitCode()).isEqualTo(ExitCode.DAMAGED);
+                assertThat(ran.output()).containsPattern("n1 +1 +" + one).contains("different records");
+            });
+        }
+    }
+
+    private static void alterWithGoodChecksums(Path directory) throws IOException {
+        try (Wal wal = Wal.open(directory, WalOptions.defaults())) {
+            var _ = wal.sealedFiles()
+                    .replace(
+                            new LsnRange(0, wal.endLsn()),
+                            lsn -> {
+                                String bytes = StandardCharsets.ISO_8859_1
+                                        .decode(wal.read(lsn).payload())
+                                        .toString();
+                                return new WalRecord(
+                                        lsn,
+                                        wal.tag(lsn),
+                                        StandardCharsets.ISO_8859_1.encode(bytes.replace("<a:0>", "<a:1>")));
+                            },
+                            null);
         }
     }
 }

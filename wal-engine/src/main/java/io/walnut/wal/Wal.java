@@ -328,6 +328,11 @@ public final class Wal implements AutoCloseable {
         return engine.compactor.run(toLsn, filter, listener);
     }
 
+    /** The sealed segments, to verify and replace one by one. */
+    public SealedFiles sealedFiles() {
+        return engine.rewriter;
+    }
+
     // ---- watching, closing
 
     /**

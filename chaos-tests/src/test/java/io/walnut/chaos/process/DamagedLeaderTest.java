@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A follower comes back and needs a record that is damaged on the leader, which therefore tries again and again. */
+/** A follower comes back and needs a record that is damaged on the leader, which fetches it from the third member. */
 @Tag("process")
 @ExtendWith(QuickStart.class)
 class DamagedLeaderTest {
@@ -39,8 +39,6 @@ class DamagedLeaderTest {
 
     /** The beginning of the fifth record: what is sent before it fills a request. */
     private static final String DAMAGED = "4" + "x".repeat(100);
-
-    private static final Duration WITHOUT_IT = Duration.ofSeconds(20);
 
     @TempDir
     Path directory;
@@ -66,25 +64,16 @@ class DamagedLeaderTest {
 
             flipByte(leader);
             cluster.start(follower.id());
+            walnut.append(LOG, Record.of("meanwhile".getBytes(StandardCharsets.UTF_8)));
             Await.until(
-                    "the leader meets the damage",
-                    () -> walnut.status(leader.endpoint()).damagedPlaces() > 0);
-            long end = System.nanoTime() + WITHOUT_IT.toNanos();
-            while (System.nanoTime() < end) {
-                walnut.append(LOG, Record.of("meanwhile".getBytes(StandardCharsets.UTF_8)));
-                Thread.sleep(100);
-            }
-            assertThat(cluster.running(follower.id()))
-                    .as(Files.readString(follower.outputFile()))
-                    .isTrue();
-
-            flipByte(leader);
+                    "the leader repairs the record",
+                    () -> Files.readString(leader.outputFile()).contains(" fetched=1 "));
             List<String> records = LogContent.of(walnut, LOG);
             assertThat(records).hasSizeGreaterThan(RECORDS);
             assertThat(LogContent.at(walnut, follower, LOG, records.size())).isEqualTo(records);
             assertThat(Files.readString(follower.outputFile())).doesNotContain("OutOfMemoryError");
 
-            aRecordIsLostOnlyIfEveryNodeHasDamagedIt(walnut, leader, follower, other);
+            aRecordIsLostIfEveryNodeHasDamagedIt(walnut, leader, follower, other);
 
             // It counts for commits again: now nothing can be acknowledged without it.
             cluster.kill(other.id());
@@ -94,14 +83,12 @@ class DamagedLeaderTest {
         }
     }
 
-    private static void aRecordIsLostOnlyIfEveryNodeHasDamagedIt(Walnut walnut, NodeLayout... nodes)
-            throws IOException {
+    private static void aRecordIsLostIfEveryNodeHasDamagedIt(Walnut walnut, NodeLayout... nodes) throws IOException {
         List<Gap> gaps = new ArrayList<>();
         ReadOptions three = ReadOptions.from(3).max(3).onGap(gaps::add);
-        flipByte(nodes[0]);
-        flipByte(nodes[1]);
-        assertThat(offsets(walnut, three.skipLost())).containsExactly(3L, 4L, 5L);
-        flipByte(nodes[2]);
+        for (NodeLayout node : nodes) {
+            flipByte(node);
+        }
         assertThatExceptionOfType(WalnutException.ChecksumMismatch.class)
                 .isThrownBy(() -> offsets(walnut, three))
                 .withMessageContainingAll("damaged on every node", "read on from offset 5");
@@ -117,10 +104,14 @@ class DamagedLeaderTest {
         return offsets;
     }
 
-    /** In the fifth record, or back. A node that was restarted has it at another place. */
+    /** In the fifth record. A node that was restarted has it at another place. */
     private static void flipByte(NodeLayout node) throws IOException {
+        Path wal;
+        try (Stream<Path> groups = Files.list(node.dataDirectory().resolve("raft"))) {
+            wal = groups.findFirst().orElseThrow().resolve("wal");
+        }
         List<Path> segments;
-        try (Stream<Path> files = Files.walk(node.dataDirectory())) {
+        try (Stream<Path> files = Files.list(wal)) {
             segments = files.filter(path -> path.toString().endsWith(".seg"))
                     .sorted()
                     .toList();

@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -14,6 +15,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -41,6 +43,7 @@ class LogAppenderFailureTest {
     private final Map<String, AtomicInteger> streams = new ConcurrentHashMap<>();
     private final Map<String, AtomicInteger> snapshots = new ConcurrentHashMap<>();
     private final Map<String, AtomicInteger> heartbeats = new ConcurrentHashMap<>();
+    private volatile boolean withheld;
     private LoopbackCluster cluster;
     private String leader;
     private String first;
@@ -99,6 +102,7 @@ class LogAppenderFailureTest {
             cluster.submit("x".repeat(ENTRY_BYTES));
         }
         overwrite('y');
+        withheld = true;
         streams.clear();
         heartbeats.clear();
         cluster.start(first);
@@ -109,7 +113,8 @@ class LogAppenderFailureTest {
 
         assertThat(count(streams, first)).as("streams from the leader").isLessThan(10);
 
-        overwrite('x');
+        withheld = false;
+        cluster.node(leader).storage().scrub();
         cluster.awaitEqual();
     }
 
@@ -138,6 +143,9 @@ class LogAppenderFailureTest {
     private PeerCall.Interceptor counting(String member) {
         Set<Long> connections = ConcurrentHashMap.newKeySet();
         return (call, next) -> {
+            if (withheld && call.lane() == Lane.BULK) {
+                return CompletableFuture.failedFuture(new IOException("no copies yet"));
+            }
             if (connections.add(call.connection())) {
                 increment(streams, member);
             }

@@ -4,6 +4,7 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.files.FileNames;
 import io.walnut.wal.files.NextSegment;
 import io.walnut.wal.files.Replacement;
 import io.walnut.wal.files.SegmentFiles;
@@ -15,16 +16,21 @@ import io.walnut.wal.segment.Segment;
 import io.walnut.wal.state.EngineState;
 import io.walnut.wal.write.Listeners;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Takes segments out of the log or replaces them: truncate, trim, reset, roll, close, and the last step of a compaction. Called
  * without the mutex, except for methods that say that they are part of a change.
  */
 public final class SegmentChanges {
+    private static final Logger LOG = LoggerFactory.getLogger(SegmentChanges.class);
+
     private final EngineState state;
     private final SegmentFiles files;
     private final NextSegment next;
@@ -155,7 +161,57 @@ public final class SegmentChanges {
         return made[0];
     }
 
+    /**
+     * The last step of {@link io.walnut.wal.SealedFiles#replace}.
+     *
+     * @param old the segments that held these LSNs when the file was begun
+     * @param cuts how often the log had been cut then
+     * @return false if either has changed; nothing was done then
+     */
+    public boolean replaceRewritten(List<Segment> old, int cuts, Replacement.Finished file, @Nullable String damage)
+            throws WalException {
+        boolean[] done = {false};
+        changes.run("replacing segments", () -> {
+            Manifest.Entry made = file.entry();
+            if (cuts != state.tail.cuts()
+                    || made.endLsn() <= state.segments.startLsn()
+                    || !old.equals(state.segments.within(made.baseLsn(), made.endLsn()))) {
+                return;
+            }
+            if (damage != null) {
+                for (Segment segment : old) {
+                    endTailBefore(segment);
+                    SmallFiles.write(
+                            state.storage,
+                            Segment.name(segment.id()) + FileNames.REPORT,
+                            StandardCharsets.UTF_8.encode(damage + "\n"));
+                }
+            }
+            int at = state.segments.within(0, made.baseLsn()).size();
+            replacement.run(at, at + old.size(), List.of(file));
+            done[0] = true;
+            if (damage == null) {
+                letGo(old);
+            } else {
+                old.forEach(this::setAside);
+            }
+        });
+        return done[0];
+    }
+
     // ---- parts of changes
+
+    /** Keeps the file of a damaged segment, which has a report and is no longer listed, as evidence. Part of a change. */
+    public void setAside(Segment damaged) {
+        damaged.release();
+        String name = Segment.name(damaged.id());
+        try {
+            state.storage.rename(name, name + FileNames.QUARANTINED);
+            state.storage.syncDirectory();
+        } catch (IOException e) {
+            LOG.warn("{} in {} was repaired and is set aside by the next open", name, state.storage.describe(), e);
+        }
+    }
 
     /** Seals the active segment, if there is one, and lists everything. Part of a change. */
     void sealAndList() throws IOException {

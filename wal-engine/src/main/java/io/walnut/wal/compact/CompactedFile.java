@@ -1,6 +1,7 @@
 package io.walnut.wal.compact;
 
 import io.walnut.wal.Compression;
+import io.walnut.wal.WalRecord;
 import io.walnut.wal.compress.Codec;
 import io.walnut.wal.compress.Compressor;
 import io.walnut.wal.files.FileNames;
@@ -83,6 +84,27 @@ final class CompactedFile implements AutoCloseable {
             gapLsn = frame.endLsn();
         }
         endLsn = frame.endLsn();
+    }
+
+    /** Adds a record as a frame of its own. LSNs that it skips become a gap. */
+    void add(WalRecord record) throws IOException {
+        skipTo(record.lsn());
+        putGap();
+        int length = record.payload().remaining();
+        ByteBuffer stored =
+                ByteBuffer.allocate(FrameFormat.RECORD_HEADER_BYTES + length).order(ByteOrder.LITTLE_ENDIAN);
+        FrameFormat.putRecordHeader(stored, length, record.tag());
+        put(endLsn++, 1, false, 0, stored.put(record.payload().duplicate()).flip());
+        gapLsn = endLsn;
+    }
+
+    void skipTo(long lsn) {
+        gone += lsn - endLsn;
+        endLsn = lsn;
+    }
+
+    long bytes() {
+        return written + buffer.position();
     }
 
     private void put(Sieve frame) throws IOException {

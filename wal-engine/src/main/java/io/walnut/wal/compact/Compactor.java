@@ -41,7 +41,7 @@ public final class Compactor {
     private final SegmentFiles files;
     private final SegmentChanges changes;
     private final RecordReader reader;
-    private final ReentrantLock oneAtATime = new ReentrantLock();
+    final ReentrantLock oneAtATime = new ReentrantLock();
     private volatile boolean closed;
 
     public Compactor(EngineState state, SegmentFiles files, SegmentChanges changes, RecordReader reader) {
@@ -77,7 +77,7 @@ public final class Compactor {
     }
 
     /** Creates the file that replaces segments from {@code baseLsn} on. */
-    private CompactedFile begin(long baseLsn) throws IOException {
+    CompactedFile begin(long baseLsn) throws IOException {
         long id;
         int salt;
         state.mutex.lock();

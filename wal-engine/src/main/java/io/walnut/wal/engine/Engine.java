@@ -13,6 +13,7 @@ import io.walnut.wal.change.ExclusiveChanges;
 import io.walnut.wal.change.SegmentChanges;
 import io.walnut.wal.change.Transfers;
 import io.walnut.wal.compact.Compactor;
+import io.walnut.wal.compact.Rewriter;
 import io.walnut.wal.files.Replacement;
 import io.walnut.wal.files.SegmentFiles;
 import io.walnut.wal.io.Storage;
@@ -57,6 +58,7 @@ public final class Engine {
     public final Transfers transfers;
     public final Repair repair;
     public final Compactor compactor;
+    public final Rewriter rewriter;
 
     private final Closeable directoryLock;
     private final SegmentFiles files;
@@ -91,6 +93,7 @@ public final class Engine {
         this.reader = new RecordReader(state, writer);
         this.repair = new Repair(state, files, exclusive, changes, replacement);
         this.compactor = new Compactor(state, files, changes, reader);
+        this.rewriter = new Rewriter(state, compactor, changes, reader);
         this.syncTimer = threaded && options.durability() instanceof Durability.Interval
                 ? Executors.newSingleThreadScheduledExecutor(daemon("wal-interval"))
                 : null;

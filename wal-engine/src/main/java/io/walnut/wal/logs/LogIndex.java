@@ -318,6 +318,11 @@ public final class LogIndex {
         return log == null ? LogPolicy.NONE : log.policy();
     }
 
+    /** Returns the ids of all logs, in no particular order. */
+    public List<Long> ids() {
+        return byId.ids(_ -> true);
+    }
+
     /** Returns the ids of the logs that {@link Expire} would change at a time. Checks every log. */
     public List<Long> dueToExpire(long nowMs) {
         return byId.ids(log -> log.dueToExpire(nowMs));

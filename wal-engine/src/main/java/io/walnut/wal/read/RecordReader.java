@@ -95,6 +95,20 @@ public final class RecordReader {
         }
     }
 
+    /** See {@link io.walnut.wal.SealedFiles#bytesOf}. */
+    public long frameBytes(long lsn) throws WalException {
+        Segment segment = retain(lsn);
+        try {
+            return segment.frameBytes(lsn);
+        } catch (InvalidBytesException e) {
+            throw corrupt(segment, lsn, e);
+        } catch (IOException e) {
+            throw unreadable(segment, lsn, e);
+        } finally {
+            segment.release();
+        }
+    }
+
     private void enterRecord(FrameReader frame, Segment segment, long lsn) throws WalException {
         enter(frame, segment, lsn);
         if (frame.gap() > 0) {

@@ -354,7 +354,7 @@ public final class Recovery {
                     lsn,
                     next < 0 ? Long.MAX_VALUE : next);
             parts.add(new Part.Damaged(finding, found, next < 0 ? Long.MAX_VALUE : next));
-            return Math.max(found.endLsn(lsn), next);
+            return Math.max(found.endLsn(lsn), next < 0 ? judgement.provenLsn() : next);
         }
         if (verdict == Verdict.WHOLE || verdict == Verdict.TORN) {
             parts.add(new Part.Unsealed(file, judgement, lsn));

@@ -192,18 +192,9 @@ public final class Repair {
                     written.get(i), new Manifest.Entry(files.next().newId(), piece.baseLsn(), endLsn, found.salt())));
         }
         replacement.run(at, at + 1, finished);
-        damaged.release();
-        LOG.info("repaired segment={} lsn={}..{}", damaged.id(), damaged.baseLsn(), damaged.endLsn());
-        setAside(Segment.name(damaged.id()));
-    }
 
-    private void setAside(String name) {
-        try {
-            state.storage.rename(name, name + FileNames.QUARANTINED);
-            state.storage.syncDirectory();
-        } catch (IOException e) {
-            LOG.warn("{} in {} was repaired and is set aside by the next open", name, state.storage.describe(), e);
-        }
+        LOG.info("repaired segment={} lsn={}..{}", damaged.id(), damaged.baseLsn(), damaged.endLsn());
+        segments.setAside(damaged);
     }
 
     private void takeBack(String name, List<String> written) {

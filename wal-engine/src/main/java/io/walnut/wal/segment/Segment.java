@@ -297,6 +297,12 @@ public final class Segment {
         return last;
     }
 
+    /** Returns the length of the frame that contains a record. The caller must have retained the segment. */
+    public long frameBytes(long lsn) throws IOException, InvalidBytesException {
+        Place place = place(lsn);
+        return place.end - place.position;
+    }
+
     /** The position of a frame in the file, and that of the next one. */
     record Place(long position, long end) {}
 

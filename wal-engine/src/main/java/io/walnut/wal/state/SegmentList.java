@@ -26,6 +26,13 @@ public final class SegmentList {
         return snapshot.segments;
     }
 
+    /** Returns the segments that hold some of these LSNs. */
+    public List<Segment> within(long fromLsn, long toLsn) {
+        return all().stream()
+                .filter(segment -> segment.baseLsn() < toLsn && segment.endLsn() > fromLsn)
+                .toList();
+    }
+
     public void add(Segment segment) {
         Snapshot before = snapshot;
         var all = new ArrayList<>(before.segments);

@@ -16,8 +16,8 @@ import java.util.Optional;
 import java.util.Random;
 
 /**
- * Kills a node, damages one of its files and starts it again; it may refuse to start. Healing empties the node's data directory,
- * and the other nodes fill it again.
+ * Kills a node, damages one of its files and starts it again. The node must repair its log and snapshots by itself. With a damaged
+ * vote it may refuse to start, so healing then empties its data directory.
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
@@ -73,7 +73,11 @@ public final class FileFault extends NamedFault {
     @Override
     public void heal(Cluster cluster) throws IOException, InterruptedException {
         if (hit.isPresent()) {
-            Rebuild.of(cluster, hit.get());
+            if (files == NodeFiles.VOTES) {
+                Rebuild.of(cluster, hit.get());
+            } else {
+                Wholeness.await(cluster);
+            }
             hit = Optional.empty();
         }
     }

@@ -2,6 +2,9 @@ package io.walnut.chaos.fault.disk;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,9 +21,11 @@ enum NodeFiles {
     VOTES("(.*/)?(votes|raft-meta)", 0),
     SNAPSHOTS("(.*/)?image", 0),
     MANIFEST("wal/MANIFEST", 0),
+    EVIDENCE("(damaged-.*|wal/.*\\.quarantined)", 0),
     ALL(".*", 0);
 
     private static final int ATTEMPTS = 20;
+    private static final int FOOTER_BYTES = 64;
 
     private final String pattern;
     private final int spared;
@@ -49,7 +54,20 @@ enum NodeFiles {
                     .filter(path -> ("/" + directory.relativize(path)).matches("(.*/)?" + pattern))
                     .sorted()
                     .toList();
-            return found.subList(0, Math.max(0, found.size() - spared));
+            return found.subList(0, Math.max(0, found.size() - spared)).stream()
+                    .filter(file -> this != SEALED_SEGMENTS || isSealed(file))
+                    .toList();
+        }
+    }
+
+    /** After a repair or a cleaning, the active segment is not among the newest files. */
+    static boolean isSealed(Path segment) {
+        try (FileChannel file = FileChannel.open(segment)) {
+            ByteBuffer magic = ByteBuffer.allocate(Long.BYTES);
+            file.read(magic, Math.max(0, file.size() - FOOTER_BYTES));
+            return magic.flip().equals(StandardCharsets.US_ASCII.encode("WALNUTFT"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 }

@@ -1,21 +1,30 @@
 package io.walnut.node.raft.log;
 
+import io.walnut.wal.Gap;
+import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import io.walnut.wal.WalGapException;
+import io.walnut.wal.WalIoException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Counts the damaged places that reads have found in the WAL, and logs each of them once. Thread-safe. */
+/** The entries of the WAL that this member needs and cannot read now. Each place is logged once. Thread-safe. */
 public final class Damage {
     private static final Logger LOG = LoggerFactory.getLogger(Damage.class);
 
-    /** Further places are neither counted nor logged. */
+    /** Further places extend the last one. A repair finds out what is really damaged. */
     private static final int MAX_PLACES = 1_000;
 
     private final String where;
-    private final Set<Long> lsns = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean suspected = new AtomicBoolean();
+    private final AtomicLong findings = new AtomicLong();
+    private volatile OffsetRanges entries = OffsetRanges.NONE; // changed with this locked
+    private volatile boolean repairable;
+    private volatile Runnable listener = () -> {};
 
     public Damage(String where) {
         this.where = where;
@@ -26,21 +35,88 @@ public final class Damage {
         T read() throws WalException;
     }
 
-    /** Runs {@code read}. If it finds corruption, records the place and throws the exception on. */
-    public <T> T noticing(Read<T> read) throws WalException {
+    /** Reads an entry that is needed. If it is damaged or missing, records that and throws a {@link WalCorruptException}. */
+    public <T> T noticing(long index, Read<T> read) throws WalException {
         try {
             return read.read();
-        } catch (WalCorruptException e) {
-            long lsn = e.ranges().isEmpty() ? -1 : e.ranges().getFirst().from();
-            if (lsns.size() < MAX_PLACES && lsns.add(lsn)) {
-                LOG.warn("wal={} damaged lsn={}: {}", where, lsn, e.getMessage());
+        } catch (WalGapException e) {
+            LsnRange entry = new LsnRange(index, index + 1);
+            String message = "entry " + index + " of " + where + " is missing";
+            found(e.gap().kind() == Gap.Kind.LOST ? e.gap().lsns() : entry, message);
+            throw new WalCorruptException(message + ". " + WalCorruptException.ADVICE, entry, e);
+        } catch (WalCorruptException | WalIoException e) {
+            if (repairable || e instanceof WalCorruptException) {
+                found(new LsnRange(index, index + 1), String.valueOf(e.getMessage()));
             }
             throw e;
         }
     }
 
-    /** Returns the number of damaged places found so far. */
+    /** Records a damaged range. */
+    public synchronized void found(LsnRange range, String what) {
+        if (entries.skip(range.from()) >= range.to()) {
+            return;
+        }
+        long from = range.from();
+        long to = range.to();
+        if (entries.size() >= MAX_PLACES) {
+            long end = entries.to(entries.size() - 1);
+            from = Math.min(from, end);
+            to = Math.max(to, end);
+        } else if (entries.skipBack(from) == from) {
+            LOG.warn("wal={} damaged lsn={}: {}", where, from, what);
+        }
+        entries = entries.union(new OffsetRanges.Builder().add(from, to).build());
+        findings.incrementAndGet();
+        listener.run();
+    }
+
+    /** Records that of the entries in {@code [from, to)} only these are damaged. */
+    public synchronized void narrow(long from, long to, OffsetRanges left) {
+        entries = entries.within(0, from).union(left.within(from, to)).union(entries.within(to, Long.MAX_VALUE));
+    }
+
+    public OffsetRanges entries() {
+        return entries;
+    }
+
+    /** Returns the number of places that are damaged now. */
     public int places() {
-        return lsns.size();
+        return entries.size();
+    }
+
+    /** Returns the first damaged entry from {@code index} on, or {@link Long#MAX_VALUE}. */
+    public long firstFrom(long index) {
+        OffsetRanges later = entries.within(index, Long.MAX_VALUE);
+        return later.size() == 0 ? Long.MAX_VALUE : later.from(0);
+    }
+
+    /** Returns a number that grows whenever new damage is found. */
+    public long findings() {
+        return findings.get();
+    }
+
+    /** Asks for a scrub, because a segment is damaged at an unknown place. */
+    public void suspect() {
+        suspected.set(true);
+    }
+
+    /** Returns whether {@link #suspect} was called since the last call. */
+    public boolean takeSuspicion() {
+        return suspected.getAndSet(false);
+    }
+
+    /** Whether there are other members to ask. Without them, a log that lacks an entry after the snapshot is not opened. */
+    public boolean isRepairable() {
+        return repairable;
+    }
+
+    public void repairable(boolean hasOthers) {
+        repairable = hasOthers;
+    }
+
+    /** Sets what is run when new damage is found. It must return at once. */
+    public void onFound(Runnable wake) {
+        listener = wake;
     }
 }

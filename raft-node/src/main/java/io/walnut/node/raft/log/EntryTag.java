@@ -10,6 +10,9 @@ import org.apache.ratis.server.raftlog.LogEntryHeader;
  * entry's body. It lets recovery and term lookups do without parsing Protobuf.
  */
 public final class EntryTag {
+    /** The tag of the empty record that takes the place of an entry whose loss was accepted. No entry has term 0. */
+    public static final long ACCEPTED_LOSS = 0;
+
     private EntryTag() {}
 
     public static long of(LogEntryProto entry) {

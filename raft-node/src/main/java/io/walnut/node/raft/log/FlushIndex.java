@@ -7,9 +7,11 @@ import io.walnut.wal.DurableListener;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalStorageFullException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +32,9 @@ final class FlushIndex {
     private final Runnable commitEvent;
     private final PendingWrites pending = new PendingWrites();
     final AppendTraces traces = new AppendTraces();
+
+    /** Grows before and after entries are removed or replaced, so it is odd meanwhile. */
+    final AtomicLong shrinks = new AtomicLong();
     /** The thread that is in {@link #sync}, and tells the division itself. */
     private volatile @Nullable Thread syncing;
 
@@ -151,15 +156,18 @@ final class FlushIndex {
             flushed = Math.min(oldIndex, newIndex);
             index = flushed;
         }
+        shrinks.incrementAndGet();
         visible.show(fresh);
         try {
             change.run();
+            visible.damage.narrow(newIndex + 1, Long.MAX_VALUE, OffsetRanges.NONE);
             flushed = newIndex;
         } catch (WalStorageFullException e) {
             visible.show(old);
             flushed = oldIndex;
             throw e;
         } finally {
+            shrinks.incrementAndGet();
             synchronized (this) {
                 shrinking = false;
                 index = flushed;

@@ -34,6 +34,9 @@ final class LeaderEntries {
 
         /** Whether an entry is known to be committed. */
         boolean isCommitted(long index);
+
+        /** Prepares for a truncation at an entry whose term is unknown, which may therefore be the leader's own. */
+        void forfeitVoteFor(long index);
     }
 
     private final String name;
@@ -128,6 +131,9 @@ final class LeaderEntries {
     /** Removes the entries that {@code entry} contradicts, and fails their commands. */
     private void cutOff(LogEntryProto entry) throws WalStorageFullException {
         long index = entry.getIndex();
+        if (visible.isUnreadable(index)) {
+            target.forfeitVoteFor(index);
+        }
         if (target.isCommitted(index)) {
             throw new IllegalStateException(name + ": the leader's entry " + index + " of term " + entry.getTerm()
                     + " contradicts a committed one of " + visible.termIndex(index));

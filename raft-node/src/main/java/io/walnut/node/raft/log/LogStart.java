@@ -2,10 +2,12 @@ package io.walnut.node.raft.log;
 
 import io.walnut.node.raft.log.VisibleEntries.Bounds;
 import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.PromiseKeeper;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
@@ -36,9 +38,16 @@ final class LogStart {
             throws IOException {
         TermIndex snapshot = snapshots.latest().orElse(null);
         snapshots.configuration().ifPresent(consumer);
+        if (snapshot != null && SnapshotFit.of(wal, snapshot) == SnapshotFit.UNKNOWN) {
+            long _ = wal.tag(
+                    snapshot.getIndex()); // refuses the start, because an adoption could drop acknowledged entries
+        }
         if (snapshot != null && !continues(snapshot)) {
             // A crash came between the publication of an installed snapshot and its adoption.
             snapshots.adoptInto(wal);
+        }
+        if (visible.damage.isRepairable()) {
+            dropUnreadableEnd(lastIndexInSnapshot, groupDirectory);
         }
         long start = wal.startLsn();
         long end = wal.endLsn();
@@ -55,20 +64,33 @@ final class LogStart {
                 : CatchingUp.PRESERVED_ENTRIES;
         long first = Math.max(
                 knowsTermBefore(start, lastIndexInSnapshot) ? start : start + 1, lastIndexInSnapshot + 1 - preserved);
-        TermIndex before = first > start ? EntryTag.termIndex(wal.tag(first - 1), first - 1) : snapshot;
+        if (first <= lastIndexInSnapshot && !isWhole(Math.max(start, first - 1), lastIndexInSnapshot)) {
+            first = lastIndexInSnapshot + 1;
+        }
+        TermIndex before = first > start && first <= lastIndexInSnapshot
+                ? EntryTag.termIndex(wal.tag(first - 1), first - 1)
+                : snapshot;
         visible.show(new Bounds(first, end - 1, before));
+        visible.learnFrom(Math.max(first, lastIndexInSnapshot));
+        if (first <= lastIndexInSnapshot) {
+            long _ = visible.learnTag(
+                    lastIndexInSnapshot); // it may be the last entry, whose term must be known even after damage
+        }
         loadTail(Math.max(first, lastIndexInSnapshot + 1), end, consumer);
         return Math.max(end - 1, lastIndexInSnapshot);
     }
 
     /** Shows the entries after a snapshot that was installed while the log was open, and returns its last one. */
-    TermIndex fromInstalled(long lastIndexInSnapshot, FlushIndex flushed) throws IOException {
+    TermIndex fromInstalled(long lastIndexInSnapshot, FlushIndex flushed, PromisedEntries promised) throws IOException {
         snapshots.afterInstall();
         TermIndex snapshot = snapshots
                 .latest()
                 .filter(latest -> latest.getIndex() == lastIndexInSnapshot)
                 .orElseThrow(() -> new IOException("the installed snapshot at " + lastIndexInSnapshot
                         + " is not valid; valid is " + snapshots.latest()));
+        if (SnapshotFit.of(wal, snapshot) == SnapshotFit.UNKNOWN) {
+            promised.forfeitVote(); // the adoption may drop acknowledged entries
+        }
         if (continues(snapshot)) {
             visible.hideBefore(lastIndexInSnapshot + 1, snapshot);
         } else {
@@ -82,12 +104,31 @@ final class LogStart {
      * Whether the WAL continues where the snapshot ends: it begins right after it, or holds the snapshot's last entry and thereby
      * everything before it that is still needed.
      */
-    private boolean continues(TermIndex snapshot) throws WalException {
-        long index = snapshot.getIndex();
-        return wal.startLsn() == index + 1
-                || (wal.startLsn() <= index
-                        && index < wal.endLsn()
-                        && EntryTag.term(wal.tag(index)) == snapshot.getTerm());
+    private boolean continues(TermIndex snapshot) throws IOException {
+        return SnapshotFit.of(wal, snapshot) == SnapshotFit.CONTINUES;
+    }
+
+    /** Whether both entries can be read, and no entry between them was cleaned away or lost. */
+    private boolean isWhole(long from, long to) throws WalException {
+        return wal.sealedFiles().parts().stream()
+                        .noneMatch(part -> (part.isHole() || part.hasGaps())
+                                && part.lsns().to() > from
+                                && part.lsns().from() <= to)
+                && visible.readableTag(from) != RecentTags.UNKNOWN
+                && visible.readableTag(to) != RecentTags.UNKNOWN;
+    }
+
+    /** Ratis needs the term of the last entry, and nothing can prove what an entry was if no readable one follows it. */
+    private void dropUnreadableEnd(long lastIndexInSnapshot, Path groupDirectory) throws IOException {
+        long last = wal.endLsn() - 1;
+        while (last > lastIndexInSnapshot && visible.readableTag(last) == RecentTags.UNKNOWN) {
+            last--;
+        }
+        if (last < wal.endLsn() - 1) {
+            PromiseKeeper.forfeitVote(groupDirectory);
+            wal.truncateAfter(last);
+            visible.damage.narrow(last + 1, Long.MAX_VALUE, OffsetRanges.NONE);
+        }
     }
 
     /** The term of the entry before the first visible one must be known. */
@@ -96,13 +137,13 @@ final class LogStart {
     }
 
     private void loadTail(long from, long end, Consumer<LogEntryProto> consumer) throws IOException {
-        visible.learnFrom(from);
+
         long lastMetadata = RaftLog.INVALID_LOG_INDEX;
         for (long index = from; index < end; index++) {
             LogEntryBodyCase kind = EntryTag.kind(visible.learnTag(index));
             if (kind == LogEntryBodyCase.CONFIGURATIONENTRY) {
                 consumer.accept(visible.load(index));
-            } else if (kind == LogEntryBodyCase.METADATAENTRY) {
+            } else if (kind == LogEntryBodyCase.METADATAENTRY && visible.damage.firstFrom(from) > index) {
                 lastMetadata = index;
             }
         }

@@ -2,6 +2,8 @@ package io.walnut.node.raft.log;
 
 import io.walnut.node.raft.vote.LeaderNote;
 import io.walnut.node.raft.vote.PromiseKeeper;
+import java.io.IOException;
+import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -43,6 +45,11 @@ public final class PromisedEntries implements PromiseKeeper.Log {
 
     @Override
     public boolean holds(TermIndex entry) {
+        if (entry.getIndex() >= visible.bounds().first() && visible.isUnreadable(entry.getIndex())) {
+            // The member abstains until the entry is repaired, and loses its vote if it has to drop it.
+            TermIndex next = visible.termIndex(visible.damage.entries().skip(entry.getIndex()));
+            return next != null && next.getTerm() >= entry.getTerm();
+        }
         // Entries that are no longer visible are in the latest snapshot.
         return entry.getIndex() < visible.bounds().first()
                 || (entry.getIndex() <= flushed.get() && entry.equals(visible.termIndex(entry.getIndex())));
@@ -63,6 +70,11 @@ public final class PromisedEntries implements PromiseKeeper.Log {
     boolean forbidReplacing(long index) {
         PromiseKeeper promises = keeper;
         return promises != null && promises.forbidsReplacing(index);
+    }
+
+    /** To be called before entries are dropped that this member may have acknowledged. Durable on return. */
+    void forfeitVote() throws IOException {
+        Objects.requireNonNull(keeper).forfeitVote();
     }
 
     void close(boolean inOrder) {

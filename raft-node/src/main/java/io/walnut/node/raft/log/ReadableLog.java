@@ -34,7 +34,9 @@ public abstract class ReadableLog extends RaftLogBase implements Applier.Cache {
     @Override
     public boolean updateCommitIndex(long majorityIndex, long currentTerm, boolean isLeader) {
         synchronized (committing) {
-            boolean moved = super.updateCommitIndex(majorityIndex, currentTerm, isLeader);
+            // Stops before a damaged entry, which could be neither applied nor, once committed, replaced by a snapshot.
+            long readable = visible.damage.firstFrom(getLastCommittedIndex() + 1) - 1;
+            boolean moved = super.updateCommitIndex(Math.min(majorityIndex, readable), currentTerm, isLeader);
             traces().reached(AppendTrace.Step.COMMIT, getLastCommittedIndex());
             return moved;
         }

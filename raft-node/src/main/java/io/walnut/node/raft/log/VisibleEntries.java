@@ -2,8 +2,10 @@ package io.walnut.node.raft.log;
 
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
+import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRangeException;
+import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
 import java.io.IOException;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -38,7 +40,7 @@ final class VisibleEntries {
 
     private final String name;
     private final Wal wal;
-    private final Damage damage;
+    final Damage damage;
     private final RecentTags tags = new RecentTags(RECENT_TAGS, 0);
     private final RecentEntries recent = new RecentEntries(RECENT_ENTRIES, RECENT_BYTES, 0);
     private volatile Bounds bounds = new Bounds(0, RaftLog.INVALID_LOG_INDEX, null);
@@ -113,7 +115,7 @@ final class VisibleEntries {
 
     /** Loads an entry's tag from the WAL into the cache. To be called in order, up to the last entry, before any is added. */
     long learnTag(long index) throws WalException {
-        long tag = wal.tag(index);
+        long tag = damage.isRepairable() ? readableTag(index) : wal.tag(index);
         tags.put(index, tag);
         return tag;
     }
@@ -164,7 +166,19 @@ final class VisibleEntries {
 
     /** Reads an entry from the WAL, which must have it. */
     LogEntryProto load(long index) throws IOException {
-        return EntryBytes.decode(damage.noticing(() -> wal.read(index)).payload());
+        return EntryBytes.decode(damage.noticing(index, () -> {
+            WalRecord record = wal.read(index);
+            long _ = ofEntry(record.tag(), index);
+            return record.payload();
+        }));
+    }
+
+    /** Ratis must never see what stands for an accepted loss. Reporting it as damage has the log purged beyond it. */
+    private static long ofEntry(long tag, long index) throws WalCorruptException {
+        if (tag == EntryTag.ACCEPTED_LOSS) {
+            throw new WalCorruptException("entry " + index + " is lost");
+        }
+        return tag;
     }
 
     @Nullable
@@ -176,7 +190,7 @@ final class VisibleEntries {
         if (index < now.first || index > now.last) {
             return null;
         }
-        long tag = tag(index);
+        long tag = isUnreadable(index) ? RecentTags.UNKNOWN : tag(index);
         return tag == RecentTags.UNKNOWN ? null : EntryTag.termIndex(tag, index);
     }
 
@@ -227,7 +241,8 @@ final class VisibleEntries {
     boolean contradict(TermIndex entry) {
         Bounds now = bounds; // those before the first are committed
         return entry.getIndex() > now.last
-                || (entry.getIndex() >= now.first && EntryTag.term(tag(entry.getIndex())) != entry.getTerm());
+                || (entry.getIndex() >= now.first
+                        && (isUnreadable(entry.getIndex()) || EntryTag.term(tag(entry.getIndex())) != entry.getTerm()));
     }
 
     /** Returns the entry's tag, or {@link RecentTags#UNKNOWN} if the entry was trimmed or truncated meanwhile. */
@@ -246,10 +261,33 @@ final class VisibleEntries {
             return tag;
         }
         try {
-            return damage.noticing(() -> wal.tag(index));
+            return damage.noticing(index, () -> ofEntry(wal.tag(index), index));
         } catch (WalTrimmedException | WalRangeException e) {
             LOG.debug("{}: entry {} was removed while its term was being looked up", name, index, e);
             return RecentTags.UNKNOWN;
         }
+    }
+
+    /** Returns the tag, or {@link RecentTags#UNKNOWN} if the entry is damaged. */
+    long readableTag(long index) throws WalException {
+        try {
+            return readTag(index);
+        } catch (WalCorruptException e) {
+            return RecentTags.UNKNOWN;
+        }
+    }
+
+    /** Whether the term of an entry is unknown until the entry is repaired. */
+    boolean isUnreadable(long index) {
+        return damage.places() > 0
+                && damage.isRepairable()
+                && damage.entries().skip(index) > index
+                && tags.get(index) == RecentTags.UNKNOWN;
+    }
+
+    /** Reads the tag of any record of the WAL, and reports no damage. */
+    long peekTag(long index) throws WalException {
+        long tag = tags.get(index);
+        return tag == RecentTags.UNKNOWN ? wal.tag(index) : tag;
     }
 }

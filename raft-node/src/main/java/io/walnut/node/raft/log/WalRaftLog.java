@@ -62,6 +62,7 @@ public final class WalRaftLog extends ReadableLog {
     private final LogStart start;
     private final LeaderEntries leaderEntries;
     private final PromisedEntries promised;
+    private final StoredEntries stored;
 
     private WalRaftLog(
             RaftLogSeam.Division division,
@@ -87,6 +88,7 @@ public final class WalRaftLog extends ReadableLog {
                 () -> isOpened() ? getLastCommittedIndex() : INVALID_LOG_INDEX,
                 division.currentTerm());
         this.trimmer = new Trimmer(getName(), wal, snapshots, this::fail);
+        this.stored = new StoredEntries(this, wal, division.lock());
         this.catchingUp = new CatchingUp(System::nanoTime);
     }
 
@@ -118,6 +120,7 @@ public final class WalRaftLog extends ReadableLog {
         Path group = storage.getStorageDir().getRoot().toPath();
         flushed.start(start.run(lastIndexInSnapshot, division.memberId().getGroupId(), group, consumer));
         flushed.followWal(this::fail);
+        stored.onConfiguration = consumer;
         LOG.info(
                 "{}: opened startLsn={} entries={} snapshot={}",
                 getName(),
@@ -170,6 +173,11 @@ public final class WalRaftLog extends ReadableLog {
         @Override
         public CompletableFuture<Long> write(List<LogEntryProto> entries) throws WalStorageFullException {
             return WalRaftLog.this.write(entries, LeaderRequest.running() != null);
+        }
+
+        @Override
+        public void forfeitVoteFor(long index) {
+            stored.forfeitVoteFor(index);
         }
 
         @Override
@@ -263,6 +271,11 @@ public final class WalRaftLog extends ReadableLog {
         CompletableFuture<Long> _ = purgeImpl(index);
     }
 
+    /** The entries as the WAL has them, for repairs and cleaning. */
+    public StoredEntries stored() {
+        return stored;
+    }
+
     /** Followers whose next entries are kept. */
     public CatchingUp catchingUp() {
         return catchingUp;
@@ -271,7 +284,7 @@ public final class WalRaftLog extends ReadableLog {
     @Override
     public CompletableFuture<Long> onSnapshotInstalled(long lastSnapshotIndex) {
         try (AutoCloseableLock _ = writeLock()) {
-            TermIndex snapshot = start.fromInstalled(lastSnapshotIndex, flushed);
+            TermIndex snapshot = start.fromInstalled(lastSnapshotIndex, flushed, promised);
             updateSnapshotIndex(lastSnapshotIndex);
             updatePurgeIndex(lastSnapshotIndex);
             snapshots.installed(null);

@@ -1,0 +1,59 @@
+package io.walnut.node.raft.clean;
+
+import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.log.StoredEntries;
+import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.wal.Wal;
+import java.io.IOException;
+import java.util.Objects;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.Applier;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.util.IOUtils;
+import org.apache.ratis.util.TimeDuration;
+
+/** What cleaning and repairs use of a running member. */
+public record MemberStore(
+        RaftServer.Division division, ReplicatedState state, SnapshotStore snapshots, long segmentBytes) {
+    public WalRaftLog log() {
+        return (WalRaftLog) division.getRaftLog();
+    }
+
+    public StoredEntries entries() {
+        return log().stored();
+    }
+
+    public Wal wal() {
+        return entries().wal();
+    }
+
+    public Damage damage() {
+        return entries().damage();
+    }
+
+    public long applied() {
+        return division.getStateMachine().getLastAppliedTermIndex().getIndex();
+    }
+
+    /** Returns the last index of the latest snapshot, or -1. */
+    public long snapshotIndex() {
+        return snapshots.latest().map(TermIndex::getIndex).orElse(-1L);
+    }
+
+    /** Returns the first entry that a restart or a follower may need. Earlier ones matter only if they hold live batches. */
+    public long floor() {
+        return Math.min(entries().firstVisible(), Math.min(snapshotIndex(), applied()));
+    }
+
+    /** Takes a snapshot of the present state and deletes the older ones, which need entries that are dead by now. */
+    public long replaceSnapshots() throws IOException {
+        long index = IOUtils.getFromFuture(
+                Objects.requireNonNull(Applier.of(division)).takeSnapshot(),
+                () -> "a snapshot",
+                TimeDuration.ONE_MINUTE);
+        snapshots.keepLatest();
+        return index;
+    }
+}

@@ -1,0 +1,281 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.door.Warnings;
+import io.walnut.node.raft.clean.Cleaner;
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.log.Damage;
+import io.walnut.wal.WalClosedException;
+import io.walnut.wal.WalRangeException;
+import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The thread that scrubs, repairs and cleans, one after the other. Fields are its own unless they are volatile or atomic. */
+final class Chores {
+    private static final Logger LOG = LoggerFactory.getLogger(Chores.class);
+
+    private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
+    private static final long LONGEST_RETRY = 30 * SECOND;
+    private static final long SPARE_EVERY = 5 * SECOND;
+    private static final long CLEAN_EVERY = 60 * SECOND;
+    private static final long FIRST_SCRUB = TimeUnit.MINUTES.toNanos(10);
+    private static final long SCRUB_EVERY = TimeUnit.HOURS.toNanos(24);
+
+    // In bytes per second.
+    private static final long SCRUB_RATE = 16 << 20;
+    private static final long URGENT_SCRUB_RATE = 256 << 20;
+    private static final long CLEAN_RATE = 32 << 20;
+
+    final MemberStore store;
+    final OtherMembers others;
+    final Cleaner cleaner;
+    final Thread thread;
+    final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
+
+    final AtomicBoolean scrubAsked = new AtomicBoolean();
+    final AtomicBoolean cleaningAsked = new AtomicBoolean();
+    final AtomicReference<OffsetRanges> accepted = new AtomicReference<>(OffsetRanges.NONE);
+    final AtomicLong repaired = new AtomicLong();
+    final AtomicLong scrubbed = new AtomicLong();
+    volatile OffsetRanges lost = OffsetRanges.NONE;
+    /** The value of {@link Damage#findings} before the last attempt to repair. */
+    volatile long tried;
+    /** The last failure since an operator has asked for something, or an empty string. */
+    volatile String failure = "";
+
+    private final AtomicLong asked = new AtomicLong();
+    private volatile long answered;
+
+    private final Damage damage;
+    private final SnapshotFiles files;
+    private final Warnings warnings = new Warnings(Chores.class);
+    private final long started = System.nanoTime();
+    private @Nullable ScrubPass pass;
+    private boolean urgent;
+    private boolean repairing;
+    private boolean checkLinks = true;
+    /** Whether a repair may have filled a hole that a snapshot still has. */
+    private boolean rewritten;
+
+    private long retry = SECOND;
+
+    // In nanoseconds since the start.
+    private long scrubAt = FIRST_SCRUB;
+    private long suspicionAt;
+    private long repairAt;
+    private long cleanAt = CLEAN_EVERY;
+    private long snapshotsAt;
+    private long paidAt;
+
+    private interface Chore {
+        void run() throws IOException;
+    }
+
+    Chores(MemberStore store, Path group) {
+        this.store = store;
+        this.damage = store.damage();
+        this.others = new OtherMembers(store.division(), stopped);
+        this.files = new SnapshotFiles(group);
+        this.cleaner = new Cleaner(store, bytes -> pace(bytes, CLEAN_RATE));
+        this.thread = Thread.ofPlatform()
+                .daemon()
+                .name(store.division().getId() + "-storage")
+                .unstarted(this::loop);
+    }
+
+    /** Sets one of the requests, and wakes the thread. Thread-safe. */
+    void ask(Runnable request) {
+        failure = "";
+        request.run();
+        asked.incrementAndGet();
+        LockSupport.unpark(thread);
+    }
+
+    /** Whether a request has not been carried out yet. Thread-safe. */
+    boolean isBusy() {
+        return answered != asked.get();
+    }
+
+    private void loop() {
+        attempt("check its log", () -> {
+            if (files.showRepairs()) {
+                ScrubPass.findMissing(store, bytes -> pace(bytes, URGENT_SCRUB_RATE));
+            }
+        });
+        while (!stopped.isDone()) {
+            long request = asked.get();
+            attempt("scrub its log", this::scrub);
+            attempt("repair its log", this::repair);
+            attempt("clean its log", this::clean);
+            attempt("renew its snapshot", this::keepSnapshots);
+            if (!urgent && !repairing) {
+                answered = request;
+            }
+            if (pass == null && !repairing && !isBusy() && tried == damage.findings() && !stopped.isDone()) {
+                LockSupport.parkNanos(SECOND);
+            }
+        }
+    }
+
+    private void attempt(String what, Chore chore) {
+        try {
+            if (!stopped.isDone()) {
+                chore.run();
+            }
+        } catch (WalTrimmedException | WalRangeException | WalClosedException | NoSuchFileException e) {
+            LOG.debug("the files have changed meanwhile", e);
+        } catch (IOException | RuntimeException | OutOfMemoryError | InternalError e) {
+            if (!stopped.isDone()) {
+                failure = "cannot " + what + ": " + Objects.requireNonNullElse(e.getMessage(), e.toString());
+                warnings.warn("node=" + store.division().getId() + " " + failure + "; it tries again later");
+            }
+        }
+    }
+
+    private void scrub() throws IOException {
+        boolean wanted = scrubAsked.getAndSet(false) || (!urgent && now() >= suspicionAt && damage.takeSuspicion());
+        if (wanted || (pass == null && now() >= scrubAt)) {
+            scrubAt = now() + SCRUB_EVERY;
+            if (wanted) {
+                store.wal().roll();
+            }
+            pass = new ScrubPass(store);
+            urgent = wanted;
+        }
+        if (pass != null
+                && !pass.step(bytes -> {
+                    scrubbed.addAndGet(bytes);
+                    pace(bytes, urgent || tried != damage.findings() ? URGENT_SCRUB_RATE : SCRUB_RATE);
+                })) {
+            pass = null;
+            urgent = false;
+            suspicionAt = now() + LONGEST_RETRY;
+            repairAt = 0;
+            recheckSnapshots();
+            ScrubPass.findMissing(store, bytes -> pace(bytes, URGENT_SCRUB_RATE));
+            if (!files.areGood()) {
+                renewSnapshot();
+            }
+        }
+    }
+
+    private void repair() throws IOException {
+        long findings = damage.findings();
+        boolean again = repairing;
+        repairing = false;
+        try {
+            damage.repairable(!others.ids().isEmpty());
+            OffsetRanges accepting = accepted.getAndSet(OffsetRanges.NONE);
+            if (damage.places() > 0) {
+                damage.narrow(0, store.wal().startLsn(), OffsetRanges.NONE);
+                damage.narrow(store.wal().endLsn(), Long.MAX_VALUE, OffsetRanges.NONE);
+            }
+            if (damage.places() == 0 || !damage.isRepairable()) {
+                lost = OffsetRanges.NONE;
+            } else if (again || findings != tried || accepting.size() > 0 || now() >= repairAt) {
+                // The member is held up by an entry that it has not applied, so it asks for that one every second.
+                retry = findings != tried || damage.firstFrom(store.applied() + 1) != Long.MAX_VALUE
+                        ? SECOND
+                        : Math.min(2 * retry, LONGEST_RETRY);
+                repairAt = now() + retry;
+                recheckSnapshots();
+                take(new RepairRound(store, others, lost, accepting).run());
+            }
+        } finally {
+            tried = findings;
+        }
+    }
+
+    private void take(RepairRound.Result round) {
+        if (!lost.union(round.lost()).equals(lost)) {
+            LOG.error(
+                    "node={}: no member has {} of its entries, the first of which is {}; see 'walnut cluster damage'",
+                    store.division().getId(),
+                    round.lost().offsets(),
+                    round.lost().from(0));
+        }
+        lost = round.lost();
+        repaired.addAndGet(round.repaired());
+        repairing = round.changed();
+        rewritten |= repairing && store.snapshotIndex() >= 0;
+    }
+
+    private void clean() throws IOException {
+        boolean wanted = cleaningAsked.getAndSet(false);
+        if (wanted || now() >= cleanAt) {
+            long freed = cleaner.freedBytes();
+            try {
+                cleaner.run(wanted ? 1 : store.segmentBytes(), this::allKnowGaps);
+            } finally {
+                cleanAt = now() + CLEAN_EVERY;
+                if (cleaner.freedBytes() != freed) {
+                    recheckSnapshots();
+                }
+            }
+        }
+    }
+
+    /** An older version does not start on a snapshot with cleaned segments. */
+    private boolean allKnowGaps() {
+        Set<String> older = others.refusing();
+        if (!older.isEmpty()) {
+            failure = "cannot clean while " + String.join(", ", older)
+                    + " refuses its requests; finish the upgrade first";
+        }
+        return older.isEmpty();
+    }
+
+    private void recheckSnapshots() {
+        checkLinks = true;
+        snapshotsAt = 0;
+    }
+
+    private void keepSnapshots() throws IOException {
+        if (now() < snapshotsAt || repairing) {
+            return;
+        }
+        snapshotsAt = now() + SPARE_EVERY;
+        if (rewritten || (checkLinks && files.haveOldLinks())) {
+            renewSnapshot();
+        }
+        checkLinks = false;
+        rewritten = false;
+        if (damage.isRepairable() && !files.keepSpare()) {
+            renewSnapshot();
+        }
+    }
+
+    private void renewSnapshot() throws IOException {
+        store.snapshots().outdate();
+        long _ = store.replaceSnapshots();
+    }
+
+    /** Waits as long as so many bytes take at this rate. Throws if the member is stopping. */
+    private void pace(int bytes, long rate) {
+        paidAt = Math.max(paidAt, now() - SECOND / 10) + bytes * SECOND / rate;
+        while (now() < paidAt && !stopped.isDone()) {
+            LockSupport.parkNanos(paidAt - now());
+        }
+        if (stopped.isDone()) {
+            throw new CancellationException();
+        }
+    }
+
+    private long now() {
+        return System.nanoTime() - started;
+    }
+}

@@ -1,0 +1,142 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.log.SnapshotFit;
+import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.wal.SealedFiles;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.WalOptions;
+import io.walnut.wal.recovery.RecoveryPolicy;
+import io.walnut.wal.recovery.RecoveryReport;
+import io.walnut.wal.recovery.SegmentFinding;
+import io.walnut.wal.recovery.Verdict;
+import io.walnut.wal.tool.ManifestRebuild;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Opens a member's snapshots and WAL. If there are other members, damage does not prevent that. As much as possible stays in the
+ * log, because the others may be damaged too. Each step can be repeated after a crash.
+ */
+public final class DamagedStart {
+    private static final Logger LOG = LoggerFactory.getLogger(DamagedStart.class);
+
+    private final Path group;
+    private final Path directory;
+    private final WalOptions options;
+    private final SnapshotStore snapshots;
+    private boolean rebuilt;
+
+    public DamagedStart(Path group, WalOptions options, SnapshotStore snapshots) {
+        this.group = group;
+        this.directory = group.resolve("wal");
+        this.options = options;
+        this.snapshots = snapshots;
+    }
+
+    /** Returns the WAL, and reports its holes to {@code damage}. The snapshots must be open, and may change. */
+    public Wal open(Damage damage, int configuredMembers) throws IOException {
+        if (snapshots.latest().isEmpty() && new SnapshotFiles(group).restoreSpare()) {
+            snapshots.open();
+            snapshots.outdate(); // the copy may name segments that have been replaced
+        }
+        boolean alone = snapshots
+                        .configuration()
+                        .map(LogEntryProto::getConfigurationEntry)
+                        .map(members -> members.getPeersCount() + members.getListenersCount())
+                        .orElse(configuredMembers)
+                == 1;
+        damage.repairable(!alone);
+        if (alone) {
+            return Wal.open(directory, options);
+        }
+        try {
+            Wal wal = fitted(salvaged());
+            wal.sealedFiles().parts().stream()
+                    .filter(SealedFiles.Part::isHole)
+                    .forEach(hole -> damage.found(hole.lsns(), "entries " + hole.lsns() + " were in a damaged file"));
+            return wal;
+        } catch (WalCorruptException e) {
+            setAllAside(e);
+            return Wal.open(directory, options);
+        }
+    }
+
+    private Wal salvaged() throws IOException {
+        try {
+            return Wal.open(directory, options);
+        } catch (WalCorruptException e) {
+            LOG.warn("repairing the log: {}", e.getMessage());
+            RecoveryReport report = e.report().orElse(null);
+            if (report == null || ManifestRebuild.isOutdated(directory, report)) {
+                if (rebuilt) {
+                    throw e;
+                }
+                ManifestRebuild.run(directory);
+                rebuilt = true;
+                return salvaged();
+            }
+            if (report.segments().stream().anyMatch(DamagedStart::hidesTheEnd)) {
+                PromiseKeeper.forfeitVote(group);
+            }
+            return Wal.open(
+                    directory,
+                    options.withRecovery(options.recovery().withOnCorruption(RecoveryPolicy.OnCorruption.QUARANTINE)));
+        }
+    }
+
+    /** Whether a file of the tail was cut short, so that nothing shows how far the log reached. */
+    private static boolean hidesTheEnd(SegmentFinding file) {
+        return file.verdict() == Verdict.CORRUPT && file.corruptToLsn() == file.endLsn();
+    }
+
+    /** Makes the WAL continue the latest snapshot. Closes it if that fails. */
+    private Wal fitted(Wal wal) throws IOException {
+        try {
+            TermIndex snapshot = snapshots.latest().orElse(null);
+            long needed = snapshot == null ? 0 : rebuilt ? snapshots.trimFloor() : snapshot.getIndex() + 1;
+            if (wal.startLsn() > needed) {
+                throw new WalCorruptException("the log begins at entry " + wal.startLsn()
+                        + ", but the usable snapshots need entry " + needed);
+            }
+            SnapshotFit fit = snapshot == null ? SnapshotFit.CONTINUES : SnapshotFit.of(wal, snapshot);
+            if (fit == SnapshotFit.UNKNOWN) {
+                PromiseKeeper.forfeitVote(group);
+            }
+            if (fit != SnapshotFit.CONTINUES) {
+                snapshots.adoptInto(wal);
+                long _ = wal.tag(wal.endLsn() - 1); // fails if the snapshot links to the same damaged file
+            }
+            return wal;
+        } catch (IOException | RuntimeException e) {
+            try (wal) {
+                throw e;
+            }
+        }
+    }
+
+    private void setAllAside(WalCorruptException why) throws IOException {
+        PromiseKeeper.forfeitVote(group);
+        Path evidence = Files.createTempDirectory(group, "damaged-");
+        LOG.error(
+                "the log cannot be repaired in place and is moved to {}; the leader sends everything again: {}",
+                evidence,
+                why.getMessage());
+        for (String name : List.of("snapshots", "wal")) {
+            Files.move(group.resolve(name), evidence.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+            DurableFiles.syncDirectory(evidence);
+            DurableFiles.syncDirectory(group);
+        }
+        snapshots.open();
+    }
+}

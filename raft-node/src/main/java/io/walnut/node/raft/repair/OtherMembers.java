@@ -1,0 +1,101 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.transport.PeerRequests;
+import io.walnut.node.raft.transport.wire.PeerLink;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Asks the other members for entries. Thread-safe. */
+final class OtherMembers {
+    private static final Logger LOG = LoggerFactory.getLogger(OtherMembers.class);
+    private static final Duration FOR_ENTRIES = Duration.ofSeconds(10);
+    private static final Duration FOR_STATE = Duration.ofSeconds(3);
+
+    private final RaftServer.Division division;
+    private final CompletableFuture<?> stopped;
+
+    OtherMembers(RaftServer.Division division, CompletableFuture<?> stopped) {
+        this.division = division;
+        this.stopped = stopped;
+    }
+
+    /** Returns voters and learners. The leader comes first, because it is known to answer. */
+    List<String> ids() {
+        String leader = leader();
+        return Stream.of(RaftPeerRole.FOLLOWER, RaftPeerRole.LISTENER)
+                .flatMap(role -> division.getRaftConf().getAllPeers(role).stream())
+                .map(RaftPeer::getId)
+                .filter(id -> !id.equals(division.getId()))
+                .map(RaftPeerId::toString)
+                .distinct()
+                .sorted(Comparator.comparing(id -> !id.equals(leader)))
+                .toList();
+    }
+
+    /** Returns the id of the leader, or an empty string. */
+    String leader() {
+        return Objects.toString(division.getInfo().getLeaderId(), "");
+    }
+
+    /** Returns null if the member gives no usable answer in time. */
+    @Nullable
+    Offer ask(String id, long from, long to) {
+        return await(id, call(id, from, to, FOR_ENTRIES));
+    }
+
+    /** Returns the members that refuse the request, as older versions do. */
+    Set<String> refusing() {
+        Set<String> refusing = new TreeSet<>();
+        survey().forEach((id, call) -> {
+            if (await(id, call) == null && call.isCompletedExceptionally()) {
+                for (Throwable cause = call.exceptionNow(); cause != null; cause = cause.getCause()) {
+                    if (cause instanceof ProtocolException || cause instanceof PeerLink.RefusedException) {
+                        refusing.add(id);
+                    }
+                }
+            }
+        });
+        return refusing;
+    }
+
+    private Map<String, CompletableFuture<ByteString>> survey() {
+        return ids().stream().collect(Collectors.toMap(id -> id, id -> call(id, 0, 0, FOR_STATE)));
+    }
+
+    private CompletableFuture<ByteString> call(String id, long from, long to, Duration limit) {
+        return PeerRequests.call(division, id, Offer.NAME, Offer.request(from, to))
+                .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    private @Nullable Offer await(String id, CompletableFuture<ByteString> call) {
+        try {
+            if (CompletableFuture.anyOf(stopped, call).join() instanceof ByteString answer) {
+                return Offer.decode(answer);
+            }
+        } catch (IOException | RuntimeException e) {
+            LOG.debug("node={} gets no entries from {}", division.getId(), id, e);
+            return null;
+        }
+        throw new CancellationException();
+    }
+}

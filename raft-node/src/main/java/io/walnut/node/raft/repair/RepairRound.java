@@ -1,0 +1,229 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.clean.LiveEntries;
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.log.StoredEntries;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.SealedFiles;
+import io.walnut.wal.SealedFiles.Part;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.WalException;
+import io.walnut.wal.WalGapException;
+import io.walnut.wal.WalIoException;
+import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One attempt to repair all known damage. A damaged segment is written again from its good entries and from copies. Entries that
+ * cannot be had become gaps, and remain damage for as long as they are needed. For one thread.
+ */
+final class RepairRound {
+    private static final Logger LOG = LoggerFactory.getLogger(RepairRound.class);
+
+    private final MemberStore store;
+    private final Damage damage;
+    private final OtherMembers others;
+    private final OffsetRanges lostBefore;
+    private final OffsetRanges accepted;
+    private final long floor;
+    private final LiveEntries needed;
+    private final Set<String> silent = new HashSet<>();
+    private OffsetRanges lost = OffsetRanges.NONE;
+    private long repaired;
+    private boolean changed;
+    private boolean needsPurge;
+
+    /** @param changed whether another round may get further at once */
+    record Result(OffsetRanges lost, long repaired, boolean changed) {}
+
+    /** @param accepted entries whose loss an operator accepts */
+    RepairRound(MemberStore store, OtherMembers others, OffsetRanges lostBefore, OffsetRanges accepted) {
+        this.store = store;
+        this.damage = store.damage();
+        this.others = others;
+        this.lostBefore = lostBefore;
+        this.accepted = accepted;
+        this.floor = store.floor();
+        this.needed = new LiveEntries(store.state(), floor);
+    }
+
+    Result run() throws IOException {
+        SealedFiles files = store.wal().sealedFiles();
+        List<Part> sealed = files.parts();
+        if (damage.firstFrom(sealed.isEmpty() ? 0 : sealed.getLast().lsns().to()) != Long.MAX_VALUE) {
+            store.wal().roll();
+        }
+        for (Part part : files.parts()) {
+            if (damage.firstFrom(part.lsns().from()) < part.lsns().to()) {
+                repair(part);
+            }
+        }
+        // After a snapshot, a restart does not need the applied entries that are missing. After a purge, followers do
+        // not.
+        if (needsPurge || damage.firstFrom(store.snapshotIndex() + 1) <= store.applied()) {
+            long index = store.replaceSnapshots();
+            if (needsPurge) {
+                store.log().purgeAllBefore(index);
+            }
+            changed |= store.floor() > floor;
+        }
+        return new Result(lost, repaired, changed);
+    }
+
+    /** Rewrites the segment if that gains an entry, or if it is damaged and no more entries can be expected. */
+    private void repair(Part part) throws IOException {
+        LsnRange lsns = part.lsns();
+        OffsetRanges suspects = damage.entries().within(lsns.from(), lsns.to());
+        Fetch fetch = new Fetch(store, others, silent);
+        var missing = new OffsetRanges.Builder();
+        var nowhere = new OffsetRanges.Builder();
+        boolean settled = true;
+        for (int range = 0; range < suspects.size(); range++) {
+            for (long index = needed.next(suspects.from(range));
+                    index < suspects.to(range);
+                    index = needed.next(index + 1)) {
+                WalRecord own = own(index);
+                if (own != null) {
+                    needsPurge |= own.tag() == EntryTag.ACCEPTED_LOSS && index >= floor;
+                    continue;
+                }
+                if (substitute(fetch, index) != null) {
+                    new Rewrite(part).run(isDamaged(part));
+                    return;
+                }
+                if (index > store.log().getLastCommittedIndex() && fetch.isInLeadersSnapshot(index)) {
+                    LOG.warn(
+                            "node={} gets no copy of entry {}; it takes the leader's snapshot instead",
+                            store.division().getId(),
+                            index);
+                    store.entries().dropDamagedTail();
+                    changed = true;
+                    return;
+                }
+                missing.add(index, index + 1);
+                if (!fetch.isLost(index)) {
+                    settled = false;
+                    if (index < floor
+                            && lostBefore.skip(index) > index) { // a member that falls silent does not end the alarm
+                        nowhere.add(index, index + 1);
+                    }
+                } else if (index >= floor && index <= store.applied()) {
+                    needsPurge = true;
+                } else if (index < floor
+                        || others.leader().isEmpty()) { // a leader replaces an entry that was never committed
+                    nowhere.add(index, index + 1);
+                }
+            }
+        }
+        if (settled && !suspects.equals(lostBefore.within(lsns.from(), lsns.to())) && isDamaged(part)) {
+            new Rewrite(part).run(true);
+            return;
+        }
+        damage.narrow(lsns.from(), lsns.to(), part.isHole() ? suspects : missing.build());
+        lost = lost.union(nowhere.build());
+    }
+
+    private boolean isDamaged(Part part) {
+        return part.isHole() || !store.wal().sealedFiles().verify(part, _ -> {}).isEmpty();
+    }
+
+    private @Nullable WalRecord own(long index) throws WalException {
+        try {
+            return store.entries().find(index);
+        } catch (WalIoException e) {
+            return null;
+        }
+    }
+
+    /** Returns a copy of the entry, the mark of its accepted loss, or null. */
+    private @Nullable WalRecord substitute(Fetch fetch, long index) {
+        WalRecord copy = fetch.get(index);
+        return copy == null
+                        && index < floor
+                        && fetch.isLost(index)
+                        && (accepted.skip(index) > index || fetch.isAccepted(index))
+                ? new WalRecord(index, EntryTag.ACCEPTED_LOSS, ByteBuffer.allocate(0))
+                : copy;
+    }
+
+    /** Fetches anew, because only what is proved during the replacement is safe from a truncation. */
+    private final class Rewrite implements SealedFiles.Source {
+        private final LsnRange lsns;
+        private final Fetch fetch = new Fetch(store, others, silent);
+        private final OffsetRanges.Builder missing = new OffsetRanges.Builder();
+        private final List<WalRecord> configurations = new ArrayList<>();
+        private long fetched;
+
+        Rewrite(Part part) {
+            this.lsns = part.lsns();
+        }
+
+        void run(boolean damaged) throws IOException {
+            String report = "entries " + lsns + " were written again; the first damaged one was "
+                    + damage.firstFrom(lsns.from());
+            OptionalLong end = store.wal().sealedFiles().replace(lsns, this, damaged ? report : null);
+            if (end.isPresent()) {
+                for (WalRecord configuration : configurations) {
+                    store.entries().restored(configuration);
+                }
+                damage.narrow(lsns.from(), end.getAsLong(), missing.build());
+                repaired += fetched;
+                changed = true;
+                LOG.info(
+                        "node={} repaired lsn={}..{} fetched={} missing={}",
+                        store.division().getId(),
+                        lsns.from(),
+                        end.getAsLong(),
+                        fetched,
+                        missing.build().offsets());
+            }
+        }
+
+        @Override
+        public @Nullable WalRecord from(long from) throws IOException {
+            for (long index = Math.max(from, store.wal().startLsn()); index < lsns.to(); index++) {
+                WalIoException unreadable = null;
+                try {
+                    return store.wal().read(index);
+                } catch (WalGapException e) {
+                    if (needed.next(index) > index) {
+                        index = Math.min(needed.next(index), e.gap().lsns().to()) - 1;
+                        continue;
+                    }
+                } catch (WalIoException e) {
+                    unreadable = e;
+                } catch (WalCorruptException e) {
+                    LOG.debug("entry {} must be fetched", index, e);
+                }
+                if (needed.next(index) > index) {
+                    continue;
+                }
+                WalRecord copy = substitute(fetch, index);
+                if (copy != null) {
+                    fetched += copy.tag() == EntryTag.ACCEPTED_LOSS ? 0 : 1;
+                    if (StoredEntries.isConfiguration(copy)) {
+                        configurations.add(copy);
+                    }
+                    return copy;
+                }
+                if (unreadable != null) {
+                    throw unreadable; // the disk may return it later, and it may be the last copy
+                }
+                missing.add(index, index + 1);
+            }
+            return null;
+        }
+    }
+}

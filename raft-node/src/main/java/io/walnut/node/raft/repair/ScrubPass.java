@@ -1,0 +1,66 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.clean.LiveEntries;
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.SealedFiles.Part;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.WalException;
+import io.walnut.wal.WalGapException;
+import io.walnut.wal.WalIoException;
+import io.walnut.wal.WalRangeException;
+import io.walnut.wal.WalTrimmedException;
+import java.util.Iterator;
+import java.util.List;
+import java.util.function.IntConsumer;
+
+/** Verifies the segments that were sealed when it began, one at a time. For one thread. */
+final class ScrubPass {
+    /** The frame of a gap is short, except for the padding after the last frame of a file. Longer frames need not be read. */
+    private static final int LONGEST_GAP_BYTES = 8 << 10;
+
+    private final MemberStore store;
+    private final Iterator<Part> parts;
+
+    ScrubPass(MemberStore store) {
+        this.store = store;
+        this.parts = store.wal().sealedFiles().parts().iterator();
+    }
+
+    /** Verifies the next segment. Returns false if there is none. */
+    boolean step(IntConsumer pace) {
+        if (!parts.hasNext()) {
+            return false;
+        }
+        store.wal()
+                .sealedFiles()
+                .verify(parts.next(), pace)
+                .forEach(range -> store.damage().found(range, "the scrub has found wrong or unreadable bytes"));
+        return true;
+    }
+
+    /** Finds live entries that a repair has left out, here or at the member whose snapshot this one has. Checksums do not show them. */
+    static void findMissing(MemberStore store, IntConsumer pace) throws WalException {
+        List<Part> gapped =
+                store.wal().sealedFiles().parts().stream().filter(Part::hasGaps).toList();
+        if (gapped.isEmpty()) {
+            return;
+        }
+        LiveEntries needed = new LiveEntries(store.state(), store.floor());
+        for (Part part : gapped) {
+            for (long index = needed.next(part.lsns().from());
+                    index < part.lsns().to();
+                    index = needed.next(index + 1)) {
+                try {
+                    if (store.wal().sealedFiles().bytesOf(index) <= LONGEST_GAP_BYTES) {
+                        pace.accept(store.wal().read(index).payload().remaining());
+                    }
+                } catch (WalGapException | WalCorruptException | WalIoException e) {
+                    store.damage().found(new LsnRange(index, index + 1), "the entry is needed and cannot be read");
+                } catch (WalTrimmedException | WalRangeException e) {
+                    // It has left the log meanwhile.
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,137 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.vote.DurableFiles;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks the files of the snapshots. While there is only one snapshot, keeps a copy of its image in {@code spare/}: without an
+ * image, a member would have to give up its whole log. For one thread.
+ */
+final class SnapshotFiles {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotFiles.class);
+    private static final String IMAGE = "image";
+
+    private final Path snapshots;
+    private final Path spare;
+    private final Path wal;
+
+    /** When the image was written that was last compared with its copy. */
+    private @Nullable FileTime copied;
+
+    SnapshotFiles(Path group) {
+        this.snapshots = group.resolve("snapshots");
+        this.spare = group.resolve("spare");
+        this.wal = group.resolve("wal");
+    }
+
+    /** Whether a snapshot links to a segment that has been replaced. */
+    boolean haveOldLinks() throws IOException {
+        for (Path snapshot : list(snapshots)) {
+            Set<Object> linked = segments(snapshot);
+            if (!segments(wal).containsAll(linked) && Files.exists(snapshot)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether the WAL has the report of a damaged segment. */
+    boolean showRepairs() throws IOException {
+        return list(wal).stream().anyMatch(file -> file.toString().endsWith(".report"));
+    }
+
+    /** Verifies the images, and that their segments are there. */
+    boolean areGood() throws IOException {
+        copied = null;
+        for (Path snapshot : list(snapshots)) {
+            try {
+                for (String segment :
+                        SnapshotImage.read(snapshot.resolve(IMAGE)).segments()) {
+                    long _ = Files.size(snapshot.resolve(segment));
+                }
+            } catch (IOException e) {
+                LOG.info("snapshot={} is replaced: {}", snapshot, e.toString());
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Brings the copy up to date. Returns false if the image is damaged. */
+    boolean keepSpare() throws IOException {
+        List<Path> all = list(snapshots);
+        if (all.size() != 1) {
+            DurableFiles.deleteTree(spare);
+            copied = null;
+            return true;
+        }
+        Path image = all.getFirst().resolve(IMAGE);
+        Path copy = spare.resolve(all.getFirst().getFileName());
+        FileTime written = Files.getLastModifiedTime(image);
+        if (!written.equals(copied) && (!Files.exists(copy) || Files.mismatch(image, copy) >= 0)) {
+            if (!areGood()) {
+                return false;
+            }
+            DurableFiles.deleteTree(spare);
+            Files.createDirectory(spare);
+            Files.copy(image, copy);
+            DurableFiles.syncTree(spare);
+        }
+        copied = written;
+        return true;
+    }
+
+    /** Puts the copy in the place of its image, unless it is damaged too. Returns whether it has. */
+    boolean restoreSpare() throws IOException {
+        for (Path copy : list(spare)) {
+            Path image = snapshots.resolve(copy.getFileName()).resolve(IMAGE);
+            try {
+                var _ = SnapshotImage.read(copy);
+                DurableFiles.replace(image, ByteBuffer.wrap(Files.readAllBytes(copy)));
+                LOG.warn("{} was restored from {}", image, copy);
+                return true;
+            } catch (IOException e) {
+                LOG.warn("cannot restore {}: {}", image, e.toString());
+            }
+        }
+        return false;
+    }
+
+    private static Set<Object> segments(Path directory) throws IOException {
+        Set<Object> keys = new HashSet<>();
+        for (Path file : list(directory)) {
+            try {
+                if (file.toString().endsWith(".seg")) {
+                    keys.add(Files.readAttributes(file, BasicFileAttributes.class)
+                            .fileKey());
+                }
+            } catch (NoSuchFileException e) {
+                // Trimmed meanwhile.
+            }
+        }
+        return keys;
+    }
+
+    private static List<Path> list(Path directory) throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.toList();
+        } catch (NoSuchFileException | NotDirectoryException e) {
+            return List.of();
+        }
+    }
+}

@@ -1,0 +1,190 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.clean.LiveEntries;
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.transport.PeerRequests;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps a member's files whole and small: scrubs them, repairs them from the other members, and runs the cleaner. Thread-safe. */
+public final class StorageKeeper {
+    private static final Duration STOP = Duration.ofSeconds(5);
+    private static final int MOST_PLACES = 1_000;
+
+    private final Damage damage;
+    private final long runId = ThreadLocalRandom.current().nextLong();
+    private volatile @Nullable Chores chores;
+
+    /**
+     * The work since the member started.
+     *
+     * @param runId differs after a restart
+     * @param busy whether something that an operator has asked for is not done yet
+     * @param failure why some of that could not be done, or an empty string
+     */
+    public record Progress(
+            long runId, boolean busy, String failure, long scrubbedBytes, long repairedEntries, long freedBytes) {}
+
+    /**
+     * Adjacent records that this member cannot read.
+     *
+     * @param log empty for entries that have not been applied, whose records are unknown
+     * @param lost whether no member has them
+     */
+    public record Place(LsnRange entries, String log, long fromOffset, long toOffset, boolean lost) {}
+
+    public StorageKeeper(Damage damage) {
+        this.damage = damage;
+    }
+
+    /** Answers the other members' requests for entries. */
+    public PeerCall.Interceptor peerCalls() {
+        return PeerRequests.serve(
+                Offer.NAME, (_, request) -> Offer.of(running().store, request).encode());
+    }
+
+    /** Starts the work, unless a benchmark runs the member on Ratis's own log. */
+    public void start(MemberStore store, Path groupDirectory) {
+        if (store.division().getRaftLog() instanceof WalRaftLog) {
+            Chores started = new Chores(store, groupDirectory);
+            chores = started;
+            damage.onFound(() -> LockSupport.unpark(started.thread));
+            started.thread.start();
+        }
+    }
+
+    private Chores running() {
+        Chores now = chores;
+        if (now == null) {
+            throw new IllegalStateException("this node is starting");
+        }
+        return now;
+    }
+
+    /**
+     * Says why this member must not vote now. Damage in applied entries counts only until a repair has been tried: Raft no longer needs
+     * them, and one record that is lost everywhere must not stop all elections.
+     */
+    public Optional<String> whyAbstain() {
+        Chores now = chores;
+        boolean abstains = damage.places() > 0
+                && damage.isRepairable()
+                && (now == null
+                        || now.tried != damage.findings()
+                        || damage.firstFrom(now.store.applied() + 1) != Long.MAX_VALUE);
+        return abstains
+                ? Optional.of(
+                        "this node has damaged entries; it does not vote until it has fetched them from another member")
+                : Optional.empty();
+    }
+
+    /** Returns the number of ranges that no member has, and whose loss has not been accepted. */
+    public int lostRanges() {
+        Chores now = chores;
+        return now == null ? 0 : now.lost.size();
+    }
+
+    /** Begins to verify all files, and to repair what is damaged. */
+    public void scrub() {
+        running().ask(() -> running().scrubAsked.set(true));
+    }
+
+    /** Begins to clean, however little that frees. */
+    public void clean() {
+        running().ask(() -> running().cleaningAsked.set(true));
+    }
+
+    /** Begins to give up those of these entries that are applied and that, when asked once more, no member has. */
+    public void acceptLoss(OffsetRanges entries) {
+        running().ask(() -> running().accepted.accumulateAndGet(entries, OffsetRanges::union));
+    }
+
+    public Progress progress() {
+        Chores now = chores;
+        return now == null
+                ? new Progress(runId, false, "", 0, 0, 0)
+                : new Progress(
+                        runId,
+                        now.isBusy(),
+                        now.failure,
+                        now.scrubbed.get(),
+                        now.repaired.get(),
+                        now.cleaner.freedBytes());
+    }
+
+    /** Returns the first damaged places. If there are any, this looks at every live batch. */
+    public List<Place> places() {
+        MemberStore store = running().store;
+        OffsetRanges damaged = damage.entries();
+        OffsetRanges lost = running().lost;
+        long applied = store.applied();
+        List<Place> places = new ArrayList<>();
+        if (damaged.size() > 0 && store.state() instanceof LogsState logs) {
+            LiveEntries.eachBatch(logs.index(), applied + 1, (log, batch) -> {
+                long index = batch.lsn();
+                if (damaged.skip(index) > index) {
+                    add(
+                            new Place(
+                                    new LsnRange(index, index + 1),
+                                    log.name(),
+                                    Math.max(log.startOffset(), batch.baseOffset()),
+                                    batch.endOffset(),
+                                    lost.skip(index) > index),
+                            places);
+                }
+            });
+        }
+        OffsetRanges later = damaged.within(applied + 1, Long.MAX_VALUE);
+        for (int i = 0; i < later.size() && places.size() < MOST_PLACES; i++) {
+            places.add(new Place(
+                    new LsnRange(later.from(i), later.to(i)),
+                    "",
+                    0,
+                    0,
+                    lost.within(later.from(i), later.to(i)).size() > 0));
+        }
+        return places;
+    }
+
+    private static void add(Place next, List<Place> places) {
+        Place last = places.isEmpty() ? null : places.getLast();
+        if (last != null && last.log.equals(next.log) && last.toOffset == next.fromOffset && last.lost == next.lost) {
+            places.set(
+                    places.size() - 1,
+                    new Place(
+                            new LsnRange(last.entries.from(), next.entries.to()),
+                            last.log,
+                            last.fromOffset,
+                            next.toOffset,
+                            last.lost));
+        } else if (places.size() < MOST_PLACES) {
+            places.add(next);
+        }
+    }
+
+    /** Ends the work. To be called before the log is closed. */
+    public void stop() {
+        Chores now = chores;
+        if (now != null) {
+            now.stopped.complete(true);
+            LockSupport.unpark(now.thread);
+            try {
+                var _ = now.thread.join(STOP);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

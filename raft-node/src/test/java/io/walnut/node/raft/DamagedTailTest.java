@@ -1,0 +1,120 @@
+package io.walnut.node.raft;
+
+import static io.walnut.node.raft.LoopbackCluster.await;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.wal.Batch;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalOptions;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.server.impl.ElectionPause;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Damage in entries that the member has not applied. */
+class DamagedTailTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void anEntryThatWasNeverCommittedIsReplacedAndNotRepaired() throws Exception {
+        try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
+            cluster.submit("before");
+            cluster.awaitEqual();
+            String old = cluster.awaitLeader();
+            List<String> others =
+                    cluster.ids().stream().filter(id -> !id.equals(old)).toList();
+            for (String id : others) {
+                cluster.stop(id);
+            }
+            cluster.stop(old);
+            try (Wal wal = Wal.open(cluster.groupDirectory(old).resolve("wal"), WalOptions.defaults())) {
+                long term = EntryTag.term(wal.tag(wal.endLsn() - 1));
+                for (String text : List.of("orphan-1", "orphan-2")) {
+                    LogEntryProto entry = LogEntryProto.newBuilder()
+                            .setTerm(term)
+                            .setIndex(wal.endLsn())
+                            .setStateMachineLogEntry(StateMachineLogEntryProto.newBuilder()
+                                    .setClientId(ClientId.randomId().toByteString())
+                                    .setLogData(ByteString.copyFromUtf8(text)))
+                            .build();
+                    wal.append(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
+                }
+            }
+            Rot.find(cluster.groupDirectory(old), "orphan-1").flip();
+            for (String id : others) {
+                cluster.start(id);
+            }
+            ElectionPause.standNow(cluster.node(others.getFirst()).division(), Duration.ZERO);
+            cluster.submit("after");
+
+            RaftGroupNode back = cluster.start(old);
+            cluster.awaitEqual();
+            await(
+                    "it votes again",
+                    () -> back.damagedPlaces() == 0 && back.missingEntries().isEmpty());
+            assertThat(cluster.state(old).texts()).containsExactly("before", "after");
+            assertThat(back.storage().progress().repairedEntries()).isZero();
+            assertThat(cluster.failures()).isEmpty();
+        }
+    }
+
+    @Test
+    void aMemberGivesNoVoteUntilItHasFetchedTheEntry() throws Exception {
+        AtomicInteger asked = new AtomicInteger();
+        AtomicInteger answered = new AtomicInteger();
+        AtomicBoolean withheld = new AtomicBoolean();
+        PeerCall.Interceptor gate = (call, next) -> {
+            if (withheld.get() && call.lane() == Lane.BULK) {
+                return CompletableFuture.failedFuture(new IOException("withheld"));
+            }
+            boolean counts = withheld.get() && call.request() instanceof RequestVoteRequestProto;
+            return next.handle(call).whenComplete((_, failure) -> {
+                if (counts) {
+                    answered.addAndGet(failure == null ? 1 : 0);
+                    asked.incrementAndGet();
+                }
+            });
+        };
+        try (LoopbackCluster cluster =
+                LoopbackCluster.started(directory, 3, options -> options.withPeerCalls(List.of(gate)))) {
+            cluster.submit("damaged-entry");
+            cluster.submit("last");
+            cluster.awaitEqual();
+            await(
+                    "all vote",
+                    () -> cluster.ids().stream()
+                            .allMatch(id -> cluster.node(id).missingEntries().isEmpty()));
+            for (String id : cluster.ids()) {
+                cluster.stop(id);
+            }
+            Rot.find(cluster.groupDirectory("n2"), "damaged-entry").flip();
+            withheld.set(true);
+            RaftGroupNode damaged = cluster.start("n2");
+            ElectionPause.standNow(cluster.start("n1").division(), Duration.ZERO);
+            await("a request for its vote", () -> asked.get() > 0);
+            assertThat(answered).hasValue(0);
+            assertThat(damaged.damagedPlaces()).isOne();
+
+            withheld.set(false);
+            cluster.submit("after");
+            cluster.awaitEqual();
+            assertThat(cluster.state("n2").texts()).containsExactly("damaged-entry", "last", "after");
+        }
+    }
+}
