@@ -11,6 +11,7 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.WalnutException;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.Rot.Spot;
+import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.protocol.admin.v1.DamagedPlace;
 import io.walnut.wal.tool.WalLook;
 import java.io.IOException;
@@ -215,7 +216,6 @@ class PeerRepairTest {
                 "wal/MANIFEST",
                 "wal/CLEAN",
                 "promised",
-                "votes",
                 "current/raft-meta"
             })
     void aBitFlippedOnOneNodeIsRepaired(String where) throws Exception {
@@ -250,6 +250,58 @@ class PeerRepairTest {
         cluster.stop(1);
         assertThat(WalLook.verify(cluster.group(1).resolve("wal")).report().holes())
                 .isEmpty();
+    }
+
+    @Test
+    @Tag("slow")
+    void aSnapshotDoesNotReplaceTheLastGoodCopy() throws Exception {
+        cluster.stop(3);
+        for (int i = 40; i < 45; i++) {
+            cluster.append(LOG, i, 10);
+        }
+        cluster.snapshot();
+        for (int n = 1; n <= 2; n++) {
+            ((WalRaftLog) cluster.member(n).division().getRaftLog()).purgeAllBefore(Long.MAX_VALUE);
+            record(n, n).flip();
+            record(n, 5).flip();
+        }
+        for (int i = 0; i < 5; i++) { // each attempt doubles the pause before the next
+            var _ = cluster.storage().scrub();
+        }
+        cluster.start(3);
+        assertThat(cluster.hash().members())
+                .allSatisfy(member -> assertThat(member.records()).isEqualTo(45));
+    }
+
+    @Test
+    @Tag("slow")
+    void aMemberKnowsWhatItsInstalledSnapshotLacks() throws Exception {
+        for (int n = 1; n <= 3; n++) {
+            record(n, 25).flip();
+        }
+        var _ = cluster.storage().scrub();
+        awaitLost();
+        cluster.restartEmpty(3);
+        awaitLost();
+    }
+
+    @Test
+    @Tag("slow")
+    void theLastMemberOfAShrunkClusterRefusesADamagedLog() throws Exception {
+        for (String id : List.of("n3", "n2")) {
+            Members.await(
+                    "the removal",
+                    () -> Main.commandLine()
+                                    .execute("cluster", "remove", id, "--endpoints", cluster.members.endpoints())
+                            == 0);
+        }
+        Members.await(
+                "a snapshot",
+                () -> cluster.member(1).latestSnapshot()
+                        >= cluster.member(1).division().getRaftConf().getLogEntryIndex() - 2);
+        cluster.stop(1);
+        Files.delete(record(1, 5).file());
+        assertThatThrownBy(() -> cluster.start(1)).hasMessageContaining("nothing was changed");
     }
 
     private List<Long> offsets(ReadOptions options) {

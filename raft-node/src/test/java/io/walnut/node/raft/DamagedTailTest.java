@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.raft.log.EntryTag;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -26,7 +28,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Damage in entries that the member has not applied. */
+/** Damage that a member finds at its start. */
 class DamagedTailTest {
     @TempDir
     Path directory;
@@ -36,6 +38,10 @@ class DamagedTailTest {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
             cluster.submit("before");
             cluster.awaitEqual();
+            await(
+                    "all vote",
+                    () -> cluster.ids().stream()
+                            .allMatch(id -> cluster.node(id).missingEntries().isEmpty()));
             String old = cluster.awaitLeader();
             List<String> others =
                     cluster.ids().stream().filter(id -> !id.equals(old)).toList();
@@ -115,6 +121,48 @@ class DamagedTailTest {
             cluster.submit("after");
             cluster.awaitEqual();
             assertThat(cluster.state("n2").texts()).containsExactly("damaged-entry", "last", "after");
+        }
+    }
+
+    @Test
+    void aMemberWithAnotherHistoryGivesNoCopies() throws Exception {
+        try (LoopbackCluster own = LoopbackCluster.started(directory.resolve("own"), 2);
+                LoopbackCluster other = LoopbackCluster.started(directory.resolve("other"), 2)) {
+            for (LoopbackCluster cluster : List.of(own, other)) {
+                for (int i = 0; i < 5; i++) {
+                    cluster.submit("entry-" + i);
+                }
+                cluster.awaitEqual();
+                cluster.stop("n1");
+                cluster.stop("n2");
+            }
+            Rot.find(own.groupDirectory("n1"), "entry-1").flip();
+            DurableFiles.deleteTree(own.directory("n2"));
+            Files.move(other.directory("n2"), own.directory("n2"));
+            own.start("n2");
+            RaftGroupNode damaged = own.start("n1");
+            damaged.storage().scrub();
+            await("an attempt", () -> !damaged.storage().progress().busy());
+            assertThat(damaged.damagedPlaces()).isOne();
+            assertThat(damaged.lostRanges()).isZero();
+        }
+    }
+
+    @Test
+    void aSingleNodeStartsFromTheCopyOfItsOnlyImage() throws Exception {
+        try (LoopbackCluster cluster = LoopbackCluster.started(directory, 1)) {
+            cluster.submit("kept");
+            long snapshot = cluster.node("n1").takeSnapshot();
+            cluster.node("n1").storage().scrub();
+            await("the scrub", () -> !cluster.node("n1").storage().progress().busy());
+            cluster.stop("n1");
+            new Rot.Spot(
+                            Rot.files(cluster.groupDirectory("n1").resolve("snapshots"), "")
+                                    .getFirst()
+                                    .resolve("image"),
+                            20)
+                    .flip();
+            assertThat(cluster.start("n1").latestSnapshot()).isGreaterThanOrEqualTo(snapshot);
         }
     }
 }

@@ -8,6 +8,7 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.Wal;
 import java.io.IOException;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -16,7 +17,11 @@ import org.apache.ratis.util.TimeDuration;
 
 /** What cleaning and repairs use of a running member. */
 public record MemberStore(
-        RaftServer.Division division, ReplicatedState state, SnapshotStore snapshots, long segmentBytes) {
+        RaftServer.Division division,
+        ReplicatedState state,
+        SnapshotStore snapshots,
+        long segmentBytes,
+        Supplier<String> history) {
     public WalRaftLog log() {
         return (WalRaftLog) division.getRaftLog();
     }

@@ -7,6 +7,7 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
@@ -24,6 +25,10 @@ public final class Damage {
     private final AtomicLong findings = new AtomicLong();
     private volatile OffsetRanges entries = OffsetRanges.NONE; // changed with this locked
     private volatile boolean repairable;
+    private final AtomicBoolean awaited = new AtomicBoolean();
+    private final AtomicLong uncheckedLogs = new AtomicLong();
+    private Set<String> asked = Set.of(); // guarded by this
+
     private volatile Runnable listener = () -> {};
 
     public Damage(String where) {
@@ -68,6 +73,7 @@ public final class Damage {
         }
         entries = entries.union(new OffsetRanges.Builder().add(from, to).build());
         findings.incrementAndGet();
+        asked = Set.of();
         listener.run();
     }
 
@@ -94,6 +100,38 @@ public final class Damage {
     /** Returns a number that grows whenever new damage is found. */
     public long findings() {
         return findings.get();
+    }
+
+    /**
+     * Whether a snapshot may replace the log of a follower. It may not while that log could have the last copy of an entry that is
+     * missing here. The repair then asks the follower soon.
+     */
+    public synchronized boolean allowsSnapshotFor(String follower) {
+        boolean allowed = uncheckedLogs.get() == 0 && (places() == 0 || asked.contains(follower));
+        awaited.compareAndSet(false, !allowed);
+        return allowed;
+    }
+
+    /** Records the members that have been asked for every damaged entry, unless more damage was found meanwhile. */
+    public synchronized void asked(Set<String> members, long findingsBefore) {
+        asked = findings() == findingsBefore ? members : Set.of();
+    }
+
+    /** Returns whether a snapshot has had to wait since the last call. */
+    public boolean takeAwaited() {
+        return awaited.getAndSet(false);
+    }
+
+    /** Asks for a search for live entries in the gaps of an installed snapshot. */
+    void replacedLog() {
+        if (repairable) {
+            uncheckedLogs.incrementAndGet();
+        }
+    }
+
+    /** How many opened or installed logs have not been searched for live entries in gaps yet. */
+    public AtomicLong uncheckedLogs() {
+        return uncheckedLogs;
     }
 
     /** Asks for a scrub, because a segment is damaged at an unknown place. */

@@ -35,8 +35,8 @@ final class LeaderEntries {
         /** Whether an entry is known to be committed. */
         boolean isCommitted(long index);
 
-        /** Prepares for a truncation at an entry whose term is unknown, which may therefore be the leader's own. */
-        void forfeitVoteFor(long index);
+        /** Runs a truncation at an entry whose term is unknown, which may therefore be the leader's own. */
+        void withoutVote(long index, FlushIndex.WalChange truncation);
     }
 
     private final String name;
@@ -101,7 +101,12 @@ final class LeaderEntries {
                 if (!mayTruncate) {
                     return Optional.empty();
                 }
-                cutOff(entries.get(fresh));
+                LogEntryProto first = entries.get(fresh);
+                if (visible.isUnreadable(first.getIndex())) {
+                    target.withoutVote(first.getIndex(), () -> cutOff(first));
+                } else {
+                    cutOff(first);
+                }
             }
             if (fresh == entries.size()) {
                 // Known entries may still be in flight, and the reply promises that they are durable.
@@ -131,9 +136,7 @@ final class LeaderEntries {
     /** Removes the entries that {@code entry} contradicts, and fails their commands. */
     private void cutOff(LogEntryProto entry) throws WalStorageFullException {
         long index = entry.getIndex();
-        if (visible.isUnreadable(index)) {
-            target.forfeitVoteFor(index);
-        }
+
         if (target.isCommitted(index)) {
             throw new IllegalStateException(name + ": the leader's entry " + index + " of term " + entry.getTerm()
                     + " contradicts a committed one of " + visible.termIndex(index));

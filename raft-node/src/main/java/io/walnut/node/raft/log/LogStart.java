@@ -88,14 +88,13 @@ final class LogStart {
                 .filter(latest -> latest.getIndex() == lastIndexInSnapshot)
                 .orElseThrow(() -> new IOException("the installed snapshot at " + lastIndexInSnapshot
                         + " is not valid; valid is " + snapshots.latest()));
-        if (SnapshotFit.of(wal, snapshot) == SnapshotFit.UNKNOWN) {
-            promised.forfeitVote(); // the adoption may drop acknowledged entries
-        }
-        if (continues(snapshot)) {
-            visible.hideBefore(lastIndexInSnapshot + 1, snapshot);
-        } else {
-            Bounds empty = new Bounds(lastIndexInSnapshot + 1, lastIndexInSnapshot, snapshot);
-            flushed.shrink(() -> snapshots.adoptInto(wal), empty, lastIndexInSnapshot);
+        Bounds empty = new Bounds(lastIndexInSnapshot + 1, lastIndexInSnapshot, snapshot);
+        FlushIndex.WalChange adoption =
+                () -> flushed.shrink(() -> snapshots.adoptInto(wal), empty, lastIndexInSnapshot);
+        switch (SnapshotFit.of(wal, snapshot)) {
+            case CONTINUES -> visible.hideBefore(lastIndexInSnapshot + 1, snapshot);
+            case DIFFERS -> adoption.run();
+            case UNKNOWN -> promised.withoutVote(adoption);
         }
         return snapshot;
     }
@@ -114,8 +113,12 @@ final class LogStart {
                         .noneMatch(part -> (part.isHole() || part.hasGaps())
                                 && part.lsns().to() > from
                                 && part.lsns().from() <= to)
-                && visible.readableTag(from) != RecentTags.UNKNOWN
-                && visible.readableTag(to) != RecentTags.UNKNOWN;
+                && hasTerm(from)
+                && hasTerm(to);
+    }
+
+    private boolean hasTerm(long index) throws WalException {
+        return (visible.damage.isRepairable() ? visible.readableTag(index) : wal.tag(index)) > EntryTag.ACCEPTED_LOSS;
     }
 
     /** Ratis needs the term of the last entry, and nothing can prove what an entry was if no readable one follows it. */

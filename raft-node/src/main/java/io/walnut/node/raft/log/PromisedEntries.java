@@ -21,6 +21,7 @@ public final class PromisedEntries implements PromiseKeeper.Log {
     private final LongSupplier committed;
     private final LongSupplier term;
     private volatile @Nullable PromiseKeeper keeper;
+    private volatile boolean dropping;
 
     PromisedEntries(
             String name, VisibleEntries visible, FlushIndex flushed, LongSupplier committed, LongSupplier term) {
@@ -45,6 +46,9 @@ public final class PromisedEntries implements PromiseKeeper.Log {
 
     @Override
     public boolean holds(TermIndex entry) {
+        if (dropping) {
+            return false;
+        }
         if (entry.getIndex() >= visible.bounds().first() && visible.isUnreadable(entry.getIndex())) {
             // The member abstains until the entry is repaired, and loses its vote if it has to drop it.
             TermIndex next = visible.termIndex(visible.damage.entries().skip(entry.getIndex()));
@@ -72,9 +76,15 @@ public final class PromisedEntries implements PromiseKeeper.Log {
         return promises != null && promises.forbidsReplacing(index);
     }
 
-    /** To be called before entries are dropped that this member may have acknowledged. Durable on return. */
-    void forfeitVote() throws IOException {
-        Objects.requireNonNull(keeper).forfeitVote();
+    /** Durably gives up the vote, and then drops entries that this member may have acknowledged. They cannot win it back meanwhile. */
+    void withoutVote(FlushIndex.WalChange drop) throws IOException {
+        dropping = true;
+        try {
+            Objects.requireNonNull(keeper).forfeitVote();
+            drop.run();
+        } finally {
+            dropping = false;
+        }
     }
 
     void close(boolean inOrder) {

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.Optional;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
 /** The state machine's snapshots, as the log needs them. */
@@ -37,4 +38,9 @@ public interface SnapshotSource {
 
     /** Returns the lowest LSN that a kept snapshot or a live named log needs. Everything below may be trimmed. */
     long trimFloor();
+
+    /** Whether this is the latest snapshot, and has the segments of the WAL as they were after the last repair. */
+    default boolean isCurrent(SnapshotInfo snapshot) {
+        return true;
+    }
 }

@@ -103,23 +103,22 @@ public final class StoredEntries {
         var _ = division.holding(() -> {
             try (AutoCloseableLock _ = log.writeLock()) {
                 long index = damage().firstFrom(log.getLastCommittedIndex() + 1);
-                if (index > log.visible.last()) {
-                    return index;
+                if (index <= log.visible.last()) {
+                    withoutVote(index, () -> log.truncateImpl(index).join());
                 }
-                forfeitVoteFor(index);
-                return log.truncateImpl(index).join();
+                return index;
             }
         });
     }
 
-    void forfeitVoteFor(long index) {
+    void withoutVote(long index, FlushIndex.WalChange truncation) {
         if (index <= log.getLastCommittedIndex()) {
             throw new IllegalStateException("entry " + index + " is committed and waits for its repair");
         }
         try {
-            log.promisedEntries().forfeitVote();
+            log.promisedEntries().withoutVote(truncation);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot give up the vote before dropping entry " + index, e);
+            throw new UncheckedIOException("cannot drop the damaged entry " + index, e);
         }
     }
 }

@@ -25,6 +25,7 @@ import org.apache.ratis.server.metrics.RaftLogMetricsBase;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.util.AutoCloseableLock;
 import org.jspecify.annotations.Nullable;
@@ -176,8 +177,8 @@ public final class WalRaftLog extends ReadableLog {
         }
 
         @Override
-        public void forfeitVoteFor(long index) {
-            stored.forfeitVoteFor(index);
+        public void withoutVote(long index, FlushIndex.WalChange truncation) {
+            stored.withoutVote(index, truncation);
         }
 
         @Override
@@ -276,6 +277,11 @@ public final class WalRaftLog extends ReadableLog {
         return stored;
     }
 
+    /** Whether this snapshot may replace the log of a follower now. See {@link Damage#allowsSnapshotFor}. */
+    public boolean maySend(SnapshotInfo snapshot, String follower) {
+        return visible.damage.allowsSnapshotFor(follower) && snapshots.isCurrent(snapshot);
+    }
+
     /** Followers whose next entries are kept. */
     public CatchingUp catchingUp() {
         return catchingUp;
@@ -287,6 +293,7 @@ public final class WalRaftLog extends ReadableLog {
             TermIndex snapshot = start.fromInstalled(lastSnapshotIndex, flushed, promised);
             updateSnapshotIndex(lastSnapshotIndex);
             updatePurgeIndex(lastSnapshotIndex);
+            visible.damage.replacedLog();
             snapshots.installed(null);
             LOG.info("{}: installed snapshot {}; startLsn={}", getName(), snapshot, wal.startLsn());
             return CompletableFuture.completedFuture(lastSnapshotIndex);

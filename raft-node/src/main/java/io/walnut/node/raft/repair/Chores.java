@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.server.RaftConfiguration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -66,11 +67,9 @@ final class Chores {
     private final long started = System.nanoTime();
     private @Nullable ScrubPass pass;
     private boolean urgent;
+    private boolean startsAlone;
     private boolean repairing;
-    private boolean checkLinks = true;
-    /** Whether a repair may have filled a hole that a snapshot still has. */
-    private boolean rewritten;
-
+    private boolean checkLinks;
     private long retry = SECOND;
 
     // In nanoseconds since the start.
@@ -88,7 +87,8 @@ final class Chores {
     Chores(MemberStore store, Path group) {
         this.store = store;
         this.damage = store.damage();
-        this.others = new OtherMembers(store.division(), stopped);
+        this.others = new OtherMembers(store, stopped);
+        this.startsAlone = !damage.isRepairable();
         this.files = new SnapshotFiles(group);
         this.cleaner = new Cleaner(store, bytes -> pace(bytes, CLEAN_RATE));
         this.thread = Thread.ofPlatform()
@@ -111,16 +111,13 @@ final class Chores {
     }
 
     private void loop() {
-        attempt("check its log", () -> {
-            if (files.showRepairs()) {
-                ScrubPass.findMissing(store, bytes -> pace(bytes, URGENT_SCRUB_RATE));
-            }
-        });
         while (!stopped.isDone()) {
             long request = asked.get();
+            attempt("check its log", this::checkGaps);
             attempt("scrub its log", this::scrub);
             attempt("repair its log", this::repair);
             attempt("clean its log", this::clean);
+            attempt("take a snapshot", this::noteMembers);
             attempt("renew its snapshot", this::keepSnapshots);
             if (!urgent && !repairing) {
                 answered = request;
@@ -146,6 +143,18 @@ final class Chores {
         }
     }
 
+    /** Waits until the state of an installed snapshot is loaded, which says what is live. */
+    private void checkGaps() throws IOException {
+        long logs = damage.uncheckedLogs().get();
+        if (logs > 0 && store.applied() >= store.snapshotIndex()) {
+            ScrubPass.findMissing(store);
+            if (files.haveOldLinks()) {
+                store.snapshots().outdate();
+            }
+            damage.uncheckedLogs().addAndGet(-logs);
+        }
+    }
+
     private void scrub() throws IOException {
         boolean wanted = scrubAsked.getAndSet(false) || (!urgent && now() >= suspicionAt && damage.takeSuspicion());
         if (wanted || (pass == null && now() >= scrubAt)) {
@@ -166,7 +175,7 @@ final class Chores {
             suspicionAt = now() + LONGEST_RETRY;
             repairAt = 0;
             recheckSnapshots();
-            ScrubPass.findMissing(store, bytes -> pace(bytes, URGENT_SCRUB_RATE));
+            ScrubPass.findMissing(store);
             if (!files.areGood()) {
                 renewSnapshot();
             }
@@ -186,14 +195,20 @@ final class Chores {
             }
             if (damage.places() == 0 || !damage.isRepairable()) {
                 lost = OffsetRanges.NONE;
-            } else if (again || findings != tried || accepting.size() > 0 || now() >= repairAt) {
+            } else if (again
+                    || findings != tried
+                    || accepting.size() > 0
+                    || damage.takeAwaited()
+                    || now() >= repairAt) {
                 // The member is held up by an entry that it has not applied, so it asks for that one every second.
                 retry = findings != tried || damage.firstFrom(store.applied() + 1) != Long.MAX_VALUE
                         ? SECOND
                         : Math.min(2 * retry, LONGEST_RETRY);
                 repairAt = now() + retry;
                 recheckSnapshots();
-                take(new RepairRound(store, others, lost, accepting).run());
+                RepairRound.Result round = new RepairRound(store, others, lost, accepting).run();
+                take(round);
+                damage.asked(round.asked(), findings);
             }
         } finally {
             tried = findings;
@@ -211,7 +226,6 @@ final class Chores {
         lost = round.lost();
         repaired.addAndGet(round.repaired());
         repairing = round.changed();
-        rewritten |= repairing && store.snapshotIndex() >= 0;
     }
 
     private void clean() throws IOException {
@@ -244,17 +258,27 @@ final class Chores {
         snapshotsAt = 0;
     }
 
+    /** A start learns from the snapshot whether it may repair, because it must know that before it opens the log. */
+    private void noteMembers() throws IOException {
+        RaftConfiguration members = store.division().getRaftConf();
+        boolean alone = DamagedStart.isAlone(store.division().getId(), members.getCurrentPeers());
+        if (alone != startsAlone && members.getLogEntryIndex() <= store.applied()) {
+            long _ = store.replaceSnapshots();
+            startsAlone = alone;
+        }
+    }
+
     private void keepSnapshots() throws IOException {
         if (now() < snapshotsAt || repairing) {
             return;
         }
         snapshotsAt = now() + SPARE_EVERY;
-        if (rewritten || (checkLinks && files.haveOldLinks())) {
+        if (store.snapshots().isOutdated() || (checkLinks && files.haveOldLinks())) {
             renewSnapshot();
         }
         checkLinks = false;
-        rewritten = false;
-        if (damage.isRepairable() && !files.keepSpare()) {
+
+        if (!files.keepSpare()) {
             renewSnapshot();
         }
     }

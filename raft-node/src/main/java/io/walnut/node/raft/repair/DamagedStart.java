@@ -1,5 +1,6 @@
 package io.walnut.node.raft.repair;
 
+import org.apache.ratis.util.ProtoUtils;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.SnapshotFit;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -18,8 +19,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.Collection;
 import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,18 +49,18 @@ public final class DamagedStart {
     }
 
     /** Returns the WAL, and reports its holes to {@code damage}. The snapshots must be open, and may change. */
-    public Wal open(Damage damage, int configuredMembers) throws IOException {
+    public Wal open(Damage damage, RaftPeerId self, Collection<RaftPeer> configured) throws IOException {
         if (snapshots.latest().isEmpty() && new SnapshotFiles(group).restoreSpare()) {
             snapshots.open();
             snapshots.outdate(); // the copy may name segments that have been replaced
         }
         boolean alone = snapshots
-                        .configuration()
-                        .map(LogEntryProto::getConfigurationEntry)
-                        .map(members -> members.getPeersCount() + members.getListenersCount())
-                        .orElse(configuredMembers)
-                == 1;
+                .configuration()
+                .map(LogEntryProto::getConfigurationEntry)
+                .map(members -> isAlone(self, ProtoUtils.toRaftPeers(members.getPeersList())))
+                .orElseGet(() -> isAlone(self, configured));
         damage.repairable(!alone);
+        damage.uncheckedLogs().incrementAndGet();
         if (alone) {
             return Wal.open(directory, options);
         }
@@ -70,6 +74,11 @@ public final class DamagedStart {
             setAllAside(e);
             return Wal.open(directory, options);
         }
+    }
+
+    /** The only voter can never catch up with another leader, so it must not give up entries or its vote. */
+    static boolean isAlone(RaftPeerId self, Collection<RaftPeer> voters) {
+        return voters.stream().map(RaftPeer::getId).toList().equals(List.of(self));
     }
 
     private Wal salvaged() throws IOException {

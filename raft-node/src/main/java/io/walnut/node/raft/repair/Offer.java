@@ -12,6 +12,7 @@ import io.walnut.wal.WalTrimmedException;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -26,7 +27,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * What a member has of the entries that another one asks for. Big endian:
  *
  * <pre>
- *  request  from u64 | to u64
+ *  request  from u64 | to u64 | id of the history, if known
  *  offer    end u64 | committed u64 | snapshot u64 | count u32, each: term u64, index u64
  *           | count u32, each: index u64, tag u64, CRC32C u32, length u32, payload
  * </pre>
@@ -41,9 +42,12 @@ record Offer(long end, long committed, long snapshot, List<TermIndex> samples, M
     private static final int MOST_BYTES = 2 << 20;
     private static final int MOST_ENTRIES = 4096;
 
-    static ByteString request(long from, long to) {
-        return ByteString.copyFrom(
-                ByteBuffer.allocate(2 * Long.BYTES).putLong(from).putLong(to).flip());
+    static ByteString request(long from, long to, String history) {
+        return ByteString.copyFrom(ByteBuffer.allocate(2 * Long.BYTES)
+                        .putLong(from)
+                        .putLong(to)
+                        .flip())
+                .concat(ByteString.copyFromUtf8(history));
     }
 
     /** Answers a request. Fails if the disk does, because an entry that is left out counts as one that this member does not have. */
@@ -51,6 +55,11 @@ record Offer(long end, long committed, long snapshot, List<TermIndex> samples, M
         ByteBuffer range = request.asReadOnlyByteBuffer();
         long from = range.getLong();
         long to = range.getLong();
+        String history = StandardCharsets.UTF_8.decode(range).toString();
+        String own = store.history().get();
+        if (!history.isEmpty() && !own.isEmpty() && !history.equals(own)) {
+            throw new IOException("this node holds another history, in which equal indexes and terms prove nothing");
+        }
         long shrinks = store.entries().shrinks();
         long committed = store.log().getLastCommittedIndex();
         Map<Long, WalRecord> entries = new HashMap<>();

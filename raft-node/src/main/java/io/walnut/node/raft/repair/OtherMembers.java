@@ -1,5 +1,6 @@
 package io.walnut.node.raft.repair;
 
+import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerLink;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
@@ -32,10 +34,12 @@ final class OtherMembers {
     private static final Duration FOR_STATE = Duration.ofSeconds(3);
 
     private final RaftServer.Division division;
+    private final Supplier<String> history;
     private final CompletableFuture<?> stopped;
 
-    OtherMembers(RaftServer.Division division, CompletableFuture<?> stopped) {
-        this.division = division;
+    OtherMembers(MemberStore store, CompletableFuture<?> stopped) {
+        this.division = store.division();
+        this.history = store.history();
         this.stopped = stopped;
     }
 
@@ -83,7 +87,7 @@ final class OtherMembers {
     }
 
     private CompletableFuture<ByteString> call(String id, long from, long to, Duration limit) {
-        return PeerRequests.call(division, id, Offer.NAME, Offer.request(from, to))
+        return PeerRequests.call(division, id, Offer.NAME, Offer.request(from, to, history.get()))
                 .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS);
     }
 

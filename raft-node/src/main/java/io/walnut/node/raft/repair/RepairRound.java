@@ -43,10 +43,11 @@ final class RepairRound {
     private OffsetRanges lost = OffsetRanges.NONE;
     private long repaired;
     private boolean changed;
+    private boolean rewriting;
     private boolean needsPurge;
 
     /** @param changed whether another round may get further at once */
-    record Result(OffsetRanges lost, long repaired, boolean changed) {}
+    record Result(OffsetRanges lost, long repaired, boolean changed, Set<String> asked) {}
 
     /** @param accepted entries whose loss an operator accepts */
     RepairRound(MemberStore store, OtherMembers others, OffsetRanges lostBefore, OffsetRanges accepted) {
@@ -60,6 +61,7 @@ final class RepairRound {
     }
 
     Result run() throws IOException {
+        Set<String> asked = new HashSet<>(others.ids());
         SealedFiles files = store.wal().sealedFiles();
         List<Part> sealed = files.parts();
         if (damage.firstFrom(sealed.isEmpty() ? 0 : sealed.getLast().lsns().to()) != Long.MAX_VALUE) {
@@ -79,7 +81,8 @@ final class RepairRound {
             }
             changed |= store.floor() > floor;
         }
-        return new Result(lost, repaired, changed);
+        asked.removeAll(silent);
+        return new Result(lost, repaired, changed, rewriting ? Set.of() : asked);
     }
 
     /** Rewrites the segment if that gains an entry, or if it is damaged and no more entries can be expected. */
@@ -171,10 +174,15 @@ final class RepairRound {
         }
 
         void run(boolean damaged) throws IOException {
+            rewriting = true;
             String report = "entries " + lsns + " were written again; the first damaged one was "
                     + damage.firstFrom(lsns.from());
             OptionalLong end = store.wal().sealedFiles().replace(lsns, this, damaged ? report : null);
             if (end.isPresent()) {
+                if (store.snapshotIndex() >= lsns.from()) {
+                    store.snapshots()
+                            .outdate(); // before the damage is cleared, because the snapshot still lacks the entries
+                }
                 for (WalRecord configuration : configurations) {
                     store.entries().restored(configuration);
                 }

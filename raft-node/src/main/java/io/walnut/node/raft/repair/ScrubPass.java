@@ -16,8 +16,8 @@ import java.util.function.IntConsumer;
 
 /** Verifies the segments that were sealed when it began, one at a time. For one thread. */
 final class ScrubPass {
-    /** The frame of a gap is short, except for the padding after the last frame of a file. Longer frames need not be read. */
-    private static final int LONGEST_GAP_BYTES = 8 << 10;
+    /** The frame of a gap is shorter than that of any entry, unless it is the last of its file and padded. */
+    private static final int GAP_BYTES = 48;
 
     private final MemberStore store;
     private final Iterator<Part> parts;
@@ -40,7 +40,7 @@ final class ScrubPass {
     }
 
     /** Finds live entries that a repair has left out, here or at the member whose snapshot this one has. Checksums do not show them. */
-    static void findMissing(MemberStore store, IntConsumer pace) throws WalException {
+    static void findMissing(MemberStore store) throws WalException {
         List<Part> gapped =
                 store.wal().sealedFiles().parts().stream().filter(Part::hasGaps).toList();
         if (gapped.isEmpty()) {
@@ -48,12 +48,17 @@ final class ScrubPass {
         }
         LiveEntries needed = new LiveEntries(store.state(), store.floor());
         for (Part part : gapped) {
+            long lastFrame = -1;
             for (long index = needed.next(part.lsns().from());
                     index < part.lsns().to();
                     index = needed.next(index + 1)) {
                 try {
-                    if (store.wal().sealedFiles().bytesOf(index) <= LONGEST_GAP_BYTES) {
-                        pace.accept(store.wal().read(index).payload().remaining());
+                    lastFrame = lastFrame < 0
+                            ? store.wal().sealedFiles().bytesOf(part.lsns().to() - 1)
+                            : lastFrame;
+                    long bytes = store.wal().sealedFiles().bytesOf(index);
+                    if (bytes == GAP_BYTES || bytes == lastFrame) {
+                        long _ = store.wal().tag(index);
                     }
                 } catch (WalGapException | WalCorruptException | WalIoException e) {
                     store.damage().found(new LsnRange(index, index + 1), "the entry is needed and cannot be read");

@@ -50,11 +50,6 @@ final class SnapshotFiles {
         return false;
     }
 
-    /** Whether the WAL has the report of a damaged segment. */
-    boolean showRepairs() throws IOException {
-        return list(wal).stream().anyMatch(file -> file.toString().endsWith(".report"));
-    }
-
     /** Verifies the images, and that their segments are there. */
     boolean areGood() throws IOException {
         copied = null;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.GatedStorage;
 import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.node.raft.vote.PromiseKeeper;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.wal.Wal;
@@ -635,7 +636,18 @@ public class WalRaftLogTest {
         log.append(entries(TERM + 1, 5, 7)).getFirst().get(10, TimeUnit.SECONDS);
         assertThat(truncated).extracting(LogEntryProto::getIndex).containsExactly(5L, 6L, 7L, 8L, 9L);
         assertThat(log.get(5)).isEqualTo(entry(TERM + 1, 5));
-        assertThat(damage.places()).isOne();
+        assertThat(damage.findings()).isOne();
+        assertThat(damage.places()).isZero();
+    }
+
+    @Test
+    void entriesThatAreBeingDroppedCannotWinTheVoteBack(@TempDir Path group) throws Exception {
+        log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
+        PromisedEntries promised = log.promisedEntries();
+        promised.keptBy(new PromiseKeeper(group));
+        promised.withoutVote(
+                () -> assertThat(promised.holds(TermIndex.valueOf(TERM, 9))).isFalse());
+        assertThat(promised.holds(TermIndex.valueOf(TERM, 9))).isTrue();
     }
 
     /** Flips a byte of its command. */

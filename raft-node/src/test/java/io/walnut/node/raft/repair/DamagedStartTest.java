@@ -16,7 +16,10 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,7 +48,14 @@ class DamagedStartTest {
     private Wal open(int members) throws IOException {
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();
-        return new DamagedStart(group, OPTIONS, snapshots).open(damage, members);
+        return new DamagedStart(group, OPTIONS, snapshots)
+                .open(
+                        damage,
+                        RaftPeerId.valueOf("n0"),
+                        IntStream.range(0, members)
+                                .mapToObj(n ->
+                                        RaftPeer.newBuilder().setId("n" + n).build())
+                                .toList());
     }
 
     @ParameterizedTest
