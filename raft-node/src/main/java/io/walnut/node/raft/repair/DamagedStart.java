@@ -1,6 +1,5 @@
 package io.walnut.node.raft.repair;
 
-import org.apache.ratis.util.ProtoUtils;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.SnapshotFit;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -25,6 +24,7 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.util.ProtoUtils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
