@@ -4,7 +4,7 @@ import io.walnut.cli.Terminal;
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.alarm.AlarmCommand;
-import io.walnut.cli.storage.HashCommand;
+import io.walnut.cli.storage.StorageCommand;
 import io.walnut.node.backup.BackupCommand;
 import io.walnut.node.backup.CloneCommand;
 import io.walnut.node.backup.SnapshotCommand;
@@ -53,12 +53,12 @@ public final class Main {
                 AlarmCommand.withVerbs(Terminal.system()),
                 new WalCommand(),
                 new CertsCommand(),
-                new HashCommand(Terminal.system()),
                 new UpCommand(),
                 new DownCommand(),
                 new DemoCommand(),
                 new ClusterBenchCommand(),
                 new AotCacheCommand()));
+        verbs.addAll(StorageCommand.all(Terminal.system()));
         ServiceLoader.load(Verb.class).forEach(verbs::add);
         return WalnutCli.commandLine(verbs.toArray());
     }

@@ -268,6 +268,9 @@ public final class Node implements AutoCloseable {
         metrics.gauge("walnut_storage_full", () -> group.storageFull().isPresent() ? 1 : 0);
         metrics.gauge("walnut_storage_slow", () -> group.slowDisk().isPresent() ? 1 : 0);
         metrics.gauge("walnut_wal_damaged_places", group::damagedPlaces);
+        metrics.gauge("walnut_wal_lost_ranges", group::lostRanges);
+        metrics.gauge(
+                "walnut_wal_repaired_entries", () -> group.storage().progress().repairedEntries());
         metrics.gauge("walnut_logs", () -> group.logs().size());
     }
 

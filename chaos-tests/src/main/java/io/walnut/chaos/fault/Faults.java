@@ -6,6 +6,7 @@ import io.walnut.chaos.fault.disk.DiskUsedUpFault;
 import io.walnut.chaos.fault.disk.FileFault;
 import io.walnut.chaos.fault.disk.FrozenDiskFault;
 import io.walnut.chaos.fault.disk.LyingDiskFault;
+import io.walnut.chaos.fault.disk.RewriteFault;
 import io.walnut.chaos.fault.disk.SystemCallFault;
 import io.walnut.chaos.fault.disk.TornWriteFault;
 import java.util.List;
@@ -39,6 +40,7 @@ public final class Faults {
                         LyingDiskFault.all(),
                         DiskLostFault.all(),
                         FileFault.all(),
+                        RewriteFault.all(),
                         SystemCallFault.all(),
                         LimitFault.all(),
                         TrafficFault.all(),

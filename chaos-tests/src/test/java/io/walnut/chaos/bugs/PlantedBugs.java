@@ -216,6 +216,9 @@ final class PlantedBugs {
                         FaultClass.DISK_LOST,
                         suite("raft-node", "io.walnut.node.raft.ForgetfulDiskTest")),
                 bug("majority-not-checked", FaultClass.MEMBERSHIP, suite("raft-node", "io.walnut.node.MembershipTest")),
+                bug("repair-takes-any-copy", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.repair.OfferTest")),
+                bug("damaged-member-votes", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.DamagedTailTest")),
+                bug("cleaner-drops-live-entries", suite("raft-node", "io.walnut.node.CleanerTest")),
                 bug("full-disk-acknowledged", DISK_FULL, raftLog),
                 bug("async-flush", SYNC_ERROR, raftLog),
                 bug(

@@ -91,7 +91,7 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
             troubles.add(id + " has a disk that hangs or is much slower than the others; check the device");
         }
         if (member.damagedPlaces() > 0) {
-            troubles.add(id + " has read damaged bytes from its log; stop it and run 'walnut wal verify'");
+            troubles.add(id + " has read damaged bytes from its log; see 'walnut cluster damage'");
         }
         return troubles;
     }

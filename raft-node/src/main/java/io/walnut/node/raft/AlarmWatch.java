@@ -74,6 +74,7 @@ public final class AlarmWatch {
         return (self.storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
                 | (self.hasSecurityWarnings() ? Alarm.Kind.SECURITY.bit() : 0)
                 | (self.slowDisk().isPresent() ? Alarm.Kind.SLOW_DISK.bit() : 0)
+                | (self.lostRanges() > 0 ? Alarm.Kind.LOST_RECORDS.bit() : 0)
                 | (self.damagedPlaces() > 0 ? Alarm.Kind.DAMAGE.bit() : 0);
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.log.WalRaftLog;
@@ -119,6 +120,15 @@ final class GroupStart {
             if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
                 Future<?> _ = timer.scheduleWithFixedDelay(members::look, 0, 1, TimeUnit.SECONDS);
             }
+
+            stateMachine.keeper.start(
+                    new MemberStore(
+                            division,
+                            state,
+                            stateMachine.getStateMachineStorage(),
+                            options.wal().segmentBytes(),
+                            members::historyInLog),
+                    directory);
             every(timer, SECOND, () -> {
                 node.snapshots().sweep();
                 node.snapshotTimer().check();
@@ -157,6 +167,7 @@ final class GroupStart {
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
+        interceptors.add(stateMachine.keeper.peerCalls());
         interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
         interceptors.add(FollowerNote.from(
                 () -> new FollowerNote(room.problem().isPresent(), LogIndex.VERSION, alarms.vitals())));

@@ -7,6 +7,7 @@ import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
+import io.walnut.node.raft.repair.StorageKeeper;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
@@ -290,9 +291,18 @@ public final class RaftGroupNode implements AutoCloseable {
         return watch.stale();
     }
 
-    /** Number of damaged places in the log that were found since the start. */
+    /** Number of damaged places in the log that are not repaired yet. */
     public int damagedPlaces() {
         return stateMachine.damage().places();
+    }
+
+    /** Number of ranges of entries that no member has, and whose loss has not been accepted. */
+    public int lostRanges() {
+        return storage().lostRanges();
+    }
+
+    public StorageKeeper storage() {
+        return stateMachine.keeper;
     }
 
     /** Index of the latest durable snapshot of this member, or -1. */
@@ -340,6 +350,7 @@ public final class RaftGroupNode implements AutoCloseable {
         if (closed.compareAndSet(false, true)) {
             watchdog.disarm();
 
+            storage().stop();
             timer.shutdownNow();
             server.close();
         }

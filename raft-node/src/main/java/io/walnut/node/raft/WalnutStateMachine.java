@@ -1,10 +1,13 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.logs.AcceptedLossException;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.members.Membership;
+import io.walnut.node.raft.repair.DamagedStart;
+import io.walnut.node.raft.repair.StorageKeeper;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.AppliedSignal;
@@ -69,6 +72,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
 
     private final SnapshotStore snapshots;
     private final Damage damage;
+    final StorageKeeper keeper;
     private final PromiseKeeper promises;
     private volatile LongConsumer onChange = _ -> {};
     private volatile @Nullable Wal wal;
@@ -92,6 +96,9 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         this.onLogFailed = onLogFailed;
         this.damage = new Damage(groupDirectory.resolve("wal").toString());
         this.promises = new PromiseKeeper(groupDirectory);
+        this.keeper = new StorageKeeper(damage);
+        promises.abstainWhile(keeper::whyAbstain);
+        snapshots.onSuspect(damage::suspect);
     }
 
     // ---- lifecycle
@@ -110,10 +117,14 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         }
         Path group = storage.getStorageDir().getRoot().toPath();
         snapshots.open();
-        loadLatest();
-        Wal opened = Wal.open(group.resolve("wal"), walOptions);
+        Wal opened = new DamagedStart(group, walOptions, snapshots)
+                .open(
+                        damage,
+                        server.getId(),
+                        server.getDivision(groupId).getRaftConf().getCurrentPeers());
         wal = opened;
         try {
+            loadLatest();
             RaftLogSeam.install(
                     server,
                     groupId,
@@ -325,9 +336,12 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
                     .getLogData()
                     .asReadOnlyByteBuffer();
         }
-        return EntryBytes.command(
-                        damage.noticing(() -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release)))
-                .orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
+        ByteBuffer entry =
+                damage.noticing(lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
+        if (!entry.hasRemaining()) {
+            throw new AcceptedLossException(lsn);
+        }
+        return EntryBytes.command(entry).orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
     }
 
     Wal wal() {

@@ -3,6 +3,7 @@ package io.walnut.node.rpc;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.append.EntryLog;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.logs.AcceptedLossException;
 import io.walnut.node.logs.Page;
 import io.walnut.node.logs.Pages;
 import io.walnut.node.logs.Upkeep;
@@ -136,7 +137,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         ErrorDetail.Builder detail = ErrorDetail.newBuilder()
                 .setCode(ErrorCode.ERROR_CODE_NODE_FAILED)
                 .setMessage("this node cannot read offset " + offset + " from its disk: " + failure.getMessage());
-        if (failure.getCause() instanceof WalCorruptException) {
+        if (failure.getCause() instanceof WalCorruptException || failure.getCause() instanceof AcceptedLossException) {
             detail.setStartOffset(offset)
                     .setEndOffset(failure.endOffset)
                     .setDamage(Damage.newBuilder()

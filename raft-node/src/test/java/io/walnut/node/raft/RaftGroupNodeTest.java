@@ -119,6 +119,7 @@ class RaftGroupNodeTest {
     void damageIsToldOncePerPlace() throws Exception {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 1)) {
             long damaged = cluster.submit("x".repeat(1 << 20)).index();
+            long good = cluster.submit("x".repeat(1 << 20)).index();
             for (int i = 0; i < 8; i++) {
                 cluster.submit("x".repeat(1 << 20));
             }
@@ -139,7 +140,7 @@ class RaftGroupNodeTest {
                 assertThatThrownBy(() -> node.readCommand(damaged)).isInstanceOf(WalCorruptException.class);
             }
             assertThat(node.damagedPlaces()).isOne();
-            assertThat(node.readCommand(damaged + 4).remaining()).isEqualTo(1 << 20);
+            assertThat(node.readCommand(good).remaining()).isEqualTo(1 << 20);
         }
     }
 

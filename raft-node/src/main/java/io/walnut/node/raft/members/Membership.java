@@ -113,6 +113,11 @@ public final class Membership {
         return view.history();
     }
 
+    /** Like {@link #history()}, but also while damage holds the commit index back. */
+    public String historyInLog() {
+        return view.own().history();
+    }
+
     public Orders orders() {
         return Objects.requireNonNull(orders);
     }

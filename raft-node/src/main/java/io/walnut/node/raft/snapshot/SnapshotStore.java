@@ -114,6 +114,11 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         onSuspect = check;
     }
 
+    @Override
+    public synchronized boolean isCurrent(SnapshotInfo snapshot) {
+        return !isOutdated() && snapshot.equals(getLatestSnapshot());
+    }
+
     public boolean isOutdated() {
         return outdated.get();
     }

@@ -55,6 +55,11 @@ final class DiskReader {
         try {
             SnapshotInfo snapshot = appender.shouldInstallSnapshot();
             if (snapshot != null) {
+                if (appender.log != null
+                        && !appender.log.maySend(
+                                snapshot, appender.getFollowerId().toString())) {
+                    return null;
+                }
                 return new SnapshotInstallation(appender, snapshot).run();
             }
             TermIndex previous = known != null ? known : appender.getPrevious(first);

@@ -23,7 +23,8 @@ public record AdminServices(RaftGroupNode group, NodeConfig config) implements R
                 new AlarmService(group, errors),
                 new SnapshotService(group, config, errors),
                 new HashService(group, errors),
-                new MemberService(group, errors));
+                new MemberService(group, errors),
+                new StorageService(group, errors));
     }
 
     /** Ends a unary call with the result of the handler, or with its failure. */
