@@ -63,6 +63,9 @@ final class ChaosTrial {
         if (!run.damages().isEmpty()) {
             signs.add(Trial.DAMAGED);
         }
+        if (run.brokenOff().contains("has lost acknowledged entries")) {
+            signs.add(Trial.ENTRIES_LOST);
+        }
         if (!run.brokenOff().isEmpty()) {
             signs.add(sign(run.brokenOff()));
         } else if (!run.verdict().conclusive()) {

@@ -154,7 +154,7 @@ final class PlantedBugs {
                         DUPLICATE,
                         TORN_BATCH,
                         Trial.CANNOT_READ),
-                bug("acknowledge-before-sync", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT),
+                bug("acknowledge-before-sync", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT, Trial.ENTRIES_LOST),
                 bug(
                         "unsafe-flush",
                         POWER_CUT_ALL,

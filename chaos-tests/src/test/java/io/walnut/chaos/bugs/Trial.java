@@ -31,6 +31,8 @@ final class Trial {
 
     /** The cluster did not come back in time. */
     static final String NOT_READY = "NOT_READY";
+    /** The nodes notice by themselves that acknowledged entries are gone, and elect no leader that clients could read from. */
+    static final String ENTRIES_LOST = "ENTRIES_LOST";
 
     /** A node says that it cannot read what it has. */
     static final String CANNOT_READ = "CANNOT_READ";
