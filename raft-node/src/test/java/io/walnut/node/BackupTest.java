@@ -3,6 +3,7 @@ package io.walnut.node;
 import static io.walnut.node.LogContractTest.record;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -10,6 +11,7 @@ import io.walnut.cli.Terminal;
 import io.walnut.cli.WalnutCli;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.backup.BackupCommand;
 import io.walnut.node.backup.CloneCommand;
 import io.walnut.node.backup.SnapshotCommand;
@@ -24,6 +26,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -205,6 +208,9 @@ class BackupTest {
         assertThat(walnut.status().snapshotIndex()).isEqualTo(early);
         walnut.append("orders", record("b"));
         create();
+        Instant afterB = pass(Instant.now().plusMillis(1));
+        run(0, "backup", "create", backups, "--endpoints", source.endpoints(), "--allow-stale");
+        assertThat(refusedRestore(1, "--to-time=" + afterB)).contains("no backup is known to reach");
         Instant afterC = pass(walnut.append("orders", record("c")).timestamp());
         Instant afterD = pass(walnut.append("orders", record("d")).timestamp());
         run(
@@ -217,9 +223,10 @@ class BackupTest {
         long last = create().get("index").asLong();
 
         assertThat(restored("--to-index=" + early)).containsExactly("first order");
+        assertThat(restored("--to-time=" + afterB)).containsExactly("first order", "b");
         assertThat(restored("--to-time=" + afterC)).containsExactly("first order", "b", "c");
         assertThat(restored("--to-time=" + afterD)).containsExactly("first order", "b", "c", "d");
-        assertThat(refusedRestore(1, "--to-index=" + (last + 1))).contains("the newest backup ends before that point");
+        assertThat(refusedRestore(1, "--to-index=" + (last + 1))).contains("no backup is known to reach");
         assertThat(refusedRestore(1, "--to-time=2001-01-01")).contains("had no logs");
     }
 
@@ -255,8 +262,41 @@ class BackupTest {
     void damageAtTheNodeGetsIntoNoBackup() throws Exception {
         damageBelow(directory.resolve("n1/raft"));
         assertThat(run(7, "backup", "create", backups, "--endpoints", source.endpoints()))
-                .contains(".seg is damaged");
+                .contains("is damaged");
+        try (Walnut brief = Walnut.builder()
+                .endpoints(source.endpoints())
+                .deadline(Duration.ofMillis(200))
+                .build()) {
+            Members.await("the node knows of the damage", () -> {
+                assertThatThrownBy(() -> LogContractTest.values(brief.read("orders", 0)))
+                        .isInstanceOf(WalnutException.class);
+                return walnut.status().damagedPlaces() > 0;
+            });
+        }
+        // A clone reads no records, so only the node can refuse.
+        assertThat(run(7, "cluster", "clone", directory.resolve("clone"), "--endpoints", source.endpoints()))
+                .contains("its log lacks entries");
         assertThat(json("backup", "ls", backups)).isEmpty();
+    }
+
+    @Test
+    void aNewClusterWithTheSameIdIsNotTakenForTheOldOne() throws Exception {
+        long old = create().get("index").asLong();
+        Path own = directory.resolve("own");
+        try (Members other = new Members(1);
+                Walnut client = Walnut.connect(other.endpoints())) {
+            other.startAll(directory.resolve("other"));
+            for (long i = 0; i <= old + 2; i++) {
+                client.createLog("log" + i);
+            }
+            assertThat(run(1, "backup", "create", backups, "--endpoints", other.endpoints()))
+                    .contains("another cluster with the id test");
+            String id = json("backup", "create", own, "--endpoints", other.endpoints())
+                    .get("id")
+                    .asText();
+            Files.copy(own.resolve("backups", id), backups.resolve("backups", id));
+        }
+        assertThat(refusedRestore(1, "--to-index=" + (old + 1))).contains("come from different clusters");
     }
 
     @Test

@@ -13,9 +13,11 @@ import java.util.regex.Pattern;
 /**
  * Describes one backup. Stored as the line {@code walnut-backup VERSION SHA256} and the JSON that the hash covers.
  *
+ * @param history tells clusters with the same id apart; empty if the cluster has none yet
+ * @param completeMs it has all that was acknowledged before this time
  * @param files the image, then the segments in order
  */
-record Backup(String id, String cluster, String node, List<Stored> files) {
+record Backup(String id, String cluster, String history, String node, long completeMs, List<Stored> files) {
     private static final int VERSION = 1;
     private static final Pattern FORM = Pattern.compile("(?s)walnut-backup ([1-9]\\d{0,8}) (\\S*)\n(.*)");
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -37,6 +39,11 @@ record Backup(String id, String cluster, String node, List<Stored> files) {
 
     Backup {
         files = List.copyOf(files);
+    }
+
+    /** Returns whether a later backup with this history can be of the same cluster. */
+    boolean precedes(String laterHistory) {
+        return history.isEmpty() || history.equals(laterHistory);
     }
 
     long bytes() {

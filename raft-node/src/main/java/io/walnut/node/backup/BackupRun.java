@@ -1,5 +1,6 @@
 package io.walnut.node.backup;
 
+import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotImage;
@@ -79,15 +80,18 @@ final class BackupRun implements AutoCloseable {
      * @throws WalCorruptException if the node's files are damaged
      */
     Backup store(RemoteSnapshot snapshot) throws IOException, InterruptedException {
-        requireSameHistory(snapshot);
+
         List<SnapshotFile> files = snapshot.files();
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try {
-            List<Backup.Stored> stored = Parallel.map(
-                    IntStream.range(0, files.size()).boxed().toList(),
-                    number -> store(snapshot, number, files.get(number), scratch));
-            SnapshotImage image = SnapshotImage.read(
-                    archive.fetch(stored.subList(0, 1), scratch).getFirst());
+            List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch)));
+            SnapshotImage image =
+                    SnapshotImage.read(archive.fetch(stored, scratch).getFirst());
+            String history = HistoryId.in(image.configuration());
+            requireSameHistory(snapshot, history);
+            stored.addAll(Parallel.map(
+                    IntStream.range(1, files.size()).boxed().toList(),
+                    number -> store(snapshot, number, files.get(number), scratch)));
             Set<String> needed = Set.copyOf(image.segments());
             image.requireCoveredBy(stored.stream()
                     .filter(one -> needed.contains(one.file().name()))
@@ -96,7 +100,9 @@ final class BackupRun implements AutoCloseable {
             Backup backup = new Backup(
                     new BackupId(snapshot.time(), snapshot.index()).toString(),
                     snapshot.cluster(),
+                    history,
                     snapshot.node(),
+                    snapshot.completeMs(),
                     stored);
             lock.keep();
             archive.location().put(Archive.BACKUPS, backup.id(), backup.encode());
@@ -111,10 +117,14 @@ final class BackupRun implements AutoCloseable {
         }
     }
 
-    private void requireSameHistory(RemoteSnapshot snapshot) throws IOException {
+    private void requireSameHistory(RemoteSnapshot snapshot, String history) throws IOException {
         if (last != null && !last.cluster().equals(snapshot.cluster())) {
             throw new IOException(archive.location() + " has backups of cluster " + last.cluster() + ", not of "
                     + snapshot.cluster() + "; give each cluster a location of its own");
+        }
+        if (last != null && !last.precedes(history)) {
+            throw new IOException(archive.location() + " has backups of another cluster with the id " + last.cluster()
+                    + "; give each cluster a location of its own");
         }
         if (snapshot.index() < lastIndex) {
             throw new IOException("node " + snapshot.node() + " is at index " + snapshot.index() + ", but "

@@ -5,6 +5,7 @@ import io.walnut.node.raft.RestoredMember;
 import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.log.EntryTag;
 import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.BatchTooLargeException;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
@@ -29,29 +30,16 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Restore implements AutoCloseable {
     private final Archive archive;
+    private final List<BackupId> ids;
     private final long toIndex;
-    private final Instant toTime;
-    private final @Nullable BackupId base;
+    private final @Nullable Instant toTime;
 
-    /** Null if the base is the point itself. */
-    private final @Nullable BackupId next;
-
-    /** One of the two limits has its largest value. */
-    Restore(Archive archive, List<BackupId> ids, long toIndex, Instant toTime) throws IOException {
+    /** The index counts only if there is no time. */
+    Restore(Archive archive, List<BackupId> ids, long toIndex, @Nullable Instant toTime) {
         this.archive = archive;
+        this.ids = ids;
         this.toIndex = toIndex;
         this.toTime = toTime;
-        int before = (int) ids.stream()
-                .takeWhile(id -> id.index() <= toIndex && !id.time().isAfter(toTime))
-                .count();
-        this.base = before == 0 ? null : ids.get(before - 1);
-        boolean exact = base != null && (base.index() == toIndex || base.time().equals(toTime));
-        if (!exact && before == ids.size()) {
-            throw new IOException("the newest backup ends before that point, at index "
-                    + ids.getLast().index() + " and " + ids.getLast().time()
-                    + "; make another backup, or leave out the option to restore this one");
-        }
-        this.next = exact ? null : ids.get(before);
     }
 
     /**
@@ -60,19 +48,26 @@ public final class Restore implements AutoCloseable {
      * @param scratch a directory on the same file system, which the caller deletes
      */
     public long into(RaftOptions options, Path scratch) throws IOException, InterruptedException {
+        long index = toTime == null ? toIndex : indexAt(toTime, options, scratch);
+        if (index < 0) {
+            throw new IOException("the cluster had no logs at " + toTime + "; choose a later time");
+        }
+        if (index > ids.getLast().index()) {
+            throw tooLate();
+        }
+        int before = (int) ids.stream().filter(id -> id.index() <= index).count();
         try (RestoredMember member = new RestoredMember(options)) {
-            if (base != null) {
-                load(archive.read(base), member, scratch.resolve("base"));
+            if (before > 0) {
+                load(archive.read(ids.get(before - 1)), member, scratch.resolve("base"));
             }
-            if (next != null && next.index() > member.index()) {
+            if (member.index() < index) {
+                Backup next = read(before);
                 try (Wal entries = Wal.open(scratch.resolve("entries"), options.wal())) {
-                    adopt(next, member.index(), entries, scratch.resolve("next"));
-                    replay(entries, member);
+                    adopt(next, member.index() + 1, index, entries, scratch);
+                    while (member.index() < index) {
+                        member.add(require(next, entries, member.index() + 1));
+                    }
                 }
-            }
-            long index = member.index();
-            if (index < 0) {
-                throw new IOException("the cluster had no logs at " + toTime + "; choose a later time");
             }
             member.finish();
             return index;
@@ -93,49 +88,70 @@ public final class Restore implements AutoCloseable {
         member.load(directory);
     }
 
-    /** Fetches the segments from the one with entry {@code from} on. */
-    private void adopt(BackupId id, long from, Wal entries, Path directory) throws IOException, InterruptedException {
+    /** Reads a backup whose entries are to follow those of the one before it. */
+    private Backup read(int position) throws IOException {
+        Backup backup = archive.read(ids.get(position));
+        if (position > 0 && !archive.read(ids.get(position - 1)).precedes(backup.history())) {
+            throw new IOException("backups " + ids.get(position - 1) + " and " + backup.id()
+                    + " come from different clusters; restore one of them with --backup");
+        }
+        return backup;
+    }
+
+    /** Replaces {@code entries} with the segments of a backup that hold the entries {@code first} to {@code last}. */
+    private void adopt(Backup backup, long first, long last, Wal entries, Path scratch)
+            throws IOException, InterruptedException {
         List<Backup.Stored> segments = new ArrayList<>();
-        for (Backup.Stored stored : archive.read(id).files().stream().skip(1).toList()) {
-            if (stored.fromLsn() <= from) {
+        for (Backup.Stored stored : backup.files().stream().skip(1).toList()) {
+            if (stored.fromLsn() <= first) {
                 segments.clear();
             }
-            if (stored.fromLsn() <= toIndex) {
+            if (stored.fromLsn() <= last) {
                 segments.add(stored);
             }
         }
-        if (segments.isEmpty() || segments.getFirst().fromLsn() > from + 1) {
-            throw missing(from + 1);
+        if (segments.isEmpty() || segments.getFirst().fromLsn() > first) {
+            throw missing(backup, first);
         }
-        entries.adoptVerified(archive.fetch(segments, directory), Math.min(id.index(), toIndex) + 1);
-    }
-
-    private void replay(Wal entries, RestoredMember member) throws IOException {
-        Optional<WalRecord> shared =
-                member.index() < entries.startLsn() ? Optional.empty() : entry(entries, member.index());
-        if (shared.isPresent() && !member.endsWith(shared.get())) {
-            throw new IOException("backups " + base + " and " + next
-                    + " come from different clusters; restore one of them with --backup");
-        }
-        long last = toTime.equals(Instant.MAX) ? toIndex : lastInTime(entries, member.index());
-        for (long lsn = member.index() + 1; lsn <= last; lsn++) {
-            member.add(require(entries, lsn));
-        }
+        Path fetched = scratch.resolve("fetched");
+        entries.adoptVerified(archive.fetch(segments, fetched), last + 1);
+        DurableFiles.deleteTree(fetched);
     }
 
     /** Trims and removals of logs carry no time. Those after the last entry that is in time are left out, which keeps more. */
-    private long lastInTime(Wal entries, long after) throws IOException {
-        long last = after;
-        for (long lsn = after + 1; lsn < entries.endLsn(); lsn++) {
-            Optional<ByteBuffer> command =
-                    EntryBytes.command(require(entries, lsn).payload());
-            long timeMs = command.isPresent() ? timeMs(command.get()) : 0;
-            if (timeMs > toTime.toEpochMilli()) {
-                break;
+    private long indexAt(Instant time, RaftOptions options, Path scratch) throws IOException, InterruptedException {
+        int before =
+                (int) ids.stream().takeWhile(id -> !id.time().isAfter(time)).count();
+        long index = before == 0 ? -1 : ids.get(before - 1).index();
+        long lsn = index + 1;
+        try (Wal entries = Wal.open(scratch.resolve("entries"), options.wal())) {
+            for (int position = before; position < ids.size(); position++) {
+                Backup next = read(position);
+                long last = ids.get(position).index();
+                if (lsn <= last) {
+                    adopt(next, lsn, last, entries, scratch);
+                }
+                for (; lsn <= last; lsn++) {
+                    Optional<ByteBuffer> command =
+                            EntryBytes.command(require(next, entries, lsn).payload());
+                    long timeMs = command.isPresent() ? timeMs(command.get()) : 0;
+                    if (timeMs > time.toEpochMilli()) {
+                        return index;
+                    }
+                    index = timeMs > 0 ? lsn : index;
+                }
+                if (next.completeMs() >= time.toEpochMilli()) {
+                    return index;
+                }
             }
-            last = timeMs > 0 ? lsn : last;
         }
-        return last;
+        throw tooLate();
+    }
+
+    private IOException tooLate() {
+        return new IOException(
+                "no backup is known to reach that point; make another one, or leave out the option to restore "
+                        + ids.getLast());
     }
 
     /** Returns the time that the leader gave the command, or 0. */
@@ -159,8 +175,8 @@ public final class Restore implements AutoCloseable {
         }
     }
 
-    private WalRecord require(Wal entries, long lsn) throws IOException {
-        WalRecord entry = entry(entries, lsn).orElseThrow(() -> missing(lsn));
+    private static WalRecord require(Backup backup, Wal entries, long lsn) throws IOException {
+        WalRecord entry = entry(entries, lsn).orElseThrow(() -> missing(backup, lsn));
         Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
         // The state would pass over what it does not know.
         if (command.isPresent()
@@ -181,10 +197,10 @@ public final class Restore implements AutoCloseable {
         }
     }
 
-    private IOException missing(long lsn) {
-        return new IOException("that point needs entry " + lsn + ", which the node had deleted before backup " + next
-                + "; the nearest points are " + (lsn > 0 ? "--to-index " + (lsn - 1) + " and " : "") + "--backup "
-                + next);
+    private static IOException missing(Backup backup, long lsn) {
+        return new IOException("that point needs entry " + lsn + ", which the node had deleted before backup "
+                + backup.id() + "; the nearest points are " + (lsn > 0 ? "--to-index " + (lsn - 1) + " and " : "")
+                + "--backup " + backup.id());
     }
 
     @Override

@@ -49,12 +49,7 @@ public final class RestorePoint {
         try {
             List<BackupId> ids = archive.find(backup);
             return new Restore(
-                    archive,
-                    ids,
-                    index != null
-                            ? index
-                            : time != null ? Long.MAX_VALUE : ids.getLast().index(),
-                    time == null ? Instant.MAX : time);
+                    archive, ids, index != null ? index : ids.getLast().index(), time);
         } catch (IOException | RuntimeException e) {
             archive.close();
             throw e;

@@ -47,12 +47,24 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     /** Takes a snapshot and holds it for a backup. */
     public HeldSnapshots.Held hold(long id) throws IOException {
+        held().release(id);
+        requireWhole();
         takeSnapshot();
         try {
-            return held().hold(id, store, stateMachine.wal());
+            HeldSnapshots.Held held = held().hold(id, store, stateMachine.wal());
+            requireWhole();
+            return held;
         } catch (WalCorruptException | NoSuchFileException e) {
+            held().release(id);
             suspect();
             throw e;
+        }
+    }
+
+    /** Entries that a repair could not get are gaps with good checksums, which a backup would take for cleaned ones. */
+    private void requireWhole() throws WalCorruptException {
+        if (stateMachine.damage().places() > 0) {
+            throw new WalCorruptException("its log lacks entries; ask another node, or wait for the repair");
         }
     }
 

@@ -48,11 +48,6 @@ public final class RestoredMember implements AutoCloseable {
         return wal.endLsn() - 1;
     }
 
-    /** Returns whether this is the last entry so far. */
-    public boolean endsWith(WalRecord entry) throws IOException {
-        return wal.read(index()).payload().equals(entry.payload());
-    }
-
     /** Appends and applies the next entry. */
     public void add(WalRecord entry) throws IOException {
         long lsn = wal.enqueue(Batch.of(entry.tag(), entry.payload().duplicate()));

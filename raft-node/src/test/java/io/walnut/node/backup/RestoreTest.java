@@ -70,9 +70,10 @@ class RestoreTest {
             }
         }
         BackupId id = new BackupId(Instant.EPOCH, 3);
-        archive.location().put(Archive.BACKUPS, id.toString(), new Backup(id.toString(), "test", "n1", files).encode());
+        archive.location()
+                .put(Archive.BACKUPS, id.toString(), new Backup(id.toString(), "test", "", "n1", 0, files).encode());
 
-        try (Restore restore = new Restore(archive, archive.ids(), 2, Instant.MAX)) {
+        try (Restore restore = new Restore(archive, archive.ids(), 2, null)) {
             assertThatThrownBy(() -> restore.into(options, directory))
                     .hasMessageContainingAll("needs entry " + missing, "--backup " + id);
         }

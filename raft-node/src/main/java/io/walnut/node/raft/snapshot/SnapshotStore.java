@@ -306,11 +306,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         }
     }
 
-    /**
-     * Waits until the log continues from the installed snapshot, which it reports with {@link #installed}.
-     *
-     * @throws IOException if the log cannot continue from it
-     */
+    /** Waits until the log continues from the installed snapshot, or fails as {@link #installed} has reported. */
     public void awaitInstalled() throws IOException {
         try {
             takenOver.get();

@@ -69,6 +69,11 @@ public final class RemoteSnapshot implements AutoCloseable {
         return Instant.ofEpochMilli(held.getTimeMs());
     }
 
+    /** The snapshot has all that was acknowledged before this time. */
+    public long completeMs() {
+        return held.getCompleteMs();
+    }
+
     /** Where the files are on the node's machine. */
     public Path directory() {
         return Path.of(held.getDirectory());

@@ -18,6 +18,8 @@ import io.walnut.protocol.admin.v1.ReleaseSnapshotResponse;
 import io.walnut.protocol.admin.v1.SnapshotServiceGrpc;
 import io.walnut.protocol.admin.v1.TakeSnapshotRequest;
 import io.walnut.protocol.admin.v1.TakeSnapshotResponse;
+import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -48,6 +50,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     @Override
     public void holdSnapshot(HoldSnapshotRequest request, StreamObserver<HoldSnapshotResponse> client) {
         answer(client, () -> {
+            long completeMs = request.getAllowStale() ? 0 : System.currentTimeMillis();
             if (!request.getAllowStale()) {
                 group.readBarrier().get(1, TimeUnit.MINUTES);
             }
@@ -56,6 +59,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
                     .setClusterId(config.clusterId())
                     .setNodeId(config.nodeId())
                     .setIndex(held.index())
+                    .setCompleteMs(completeMs)
                     .setTimeMs(held.time().toEpochMilli())
                     .setDirectory(held.directory().toString())
                     .setTls(config.security().tls().isPresent());
@@ -106,6 +110,10 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
         AdminServices.answer(errors, client, () -> {
             try {
                 return handler.call();
+            } catch (WalCorruptException e) {
+                throw RequestException.of(
+                        ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH,
+                        "node " + config.nodeId() + " is damaged: " + e.getMessage());
             } catch (IOException e) {
                 throw RequestException.refused(
                         "node " + config.nodeId() + " has no snapshot to give: " + e.getMessage());
