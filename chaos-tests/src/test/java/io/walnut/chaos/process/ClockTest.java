@@ -12,6 +12,7 @@ import io.walnut.chaos.cluster.ProcessCluster;
 import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.client.Alarms;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
@@ -52,6 +53,16 @@ class ClockTest {
                 walnut.createLogIfAbsent("records");
                 append(walnut);
                 assertThat(ahead(walnut)).isBetween(NEAR.negated(), NEAR);
+
+                Node wrong = cluster.nodes().getLast();
+                cluster.ability(Clocks.class).orElseThrow().set(wrong, DAY.negated(), 0);
+                Await.until(
+                        "an alarm for the one wrong clock",
+                        () -> new Alarms(walnut.admin())
+                                .list().stream()
+                                        .map(alarm -> alarm.node() + " " + alarm.kind())
+                                        .toList()
+                                        .equals(List.of(wrong.id() + " clock")));
 
                 setAll(cluster, DAY.negated(), 0);
                 append(walnut);

@@ -143,6 +143,12 @@ class HangingDiskTest {
         assertThat(probe(sick, "/livez").statusCode()).isEqualTo(200);
         assertThat(probe(sick, "/metrics").body()).contains("walnut_storage_slow 1.0", "walnut_ready 0.0");
         assertThat(walnut.status(sick.endpoint()).storageSlow()).isTrue();
+        Await.until(
+                "the alarm at another node",
+                () -> probe(cluster.node(next), "/readyz?verbose")
+                                .body()
+                                .contains("\nalarm " + sick.id() + " slow-disk: ")
+                        && probe(cluster.node(next), "/metrics").body().contains("walnut_alarms_slow_disk 1.0"));
 
         disk.thaw();
         append(100);
