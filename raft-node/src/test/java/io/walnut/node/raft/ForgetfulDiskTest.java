@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.raft.vote.LeaderNote;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalException;
 import java.io.IOException;
@@ -29,6 +30,7 @@ import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.impl.ElectionPause;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -73,7 +75,7 @@ class ForgetfulDiskTest {
             }
             return lost.test(member, call)
                     ? CompletableFuture.failedFuture(new IOException("lost"))
-                    : next.handle(call).whenComplete((reply, _) -> {
+                    : next.handle(withoutMemory(call)).whenComplete((reply, _) -> {
                         if (call.request() instanceof RequestVoteRequestProto) {
                             boolean given = reply instanceof RequestVoteReplyProto vote
                                     && vote.getServerReply().getSuccess();
@@ -289,6 +291,23 @@ class ForgetfulDiskTest {
             }
         }
         return contents;
+    }
+
+    /** A new leader does not know what a member once acknowledged, so the member must notice its loss by itself. */
+    private static PeerCall withoutMemory(PeerCall call) {
+        if (!(call.request() instanceof AppendEntriesRequestProto request)) {
+            return call;
+        }
+        var bare = request.toBuilder()
+                .setUnknownFields(UnknownFieldSet.getDefaultInstance())
+                .build();
+        return new PeerCall(
+                call.from(),
+                call.lane(),
+                call.connection(),
+                LeaderNote.of(request)
+                        .map(note -> new LeaderNote(note.lastEntry(), null).addTo(bare))
+                        .orElse(request));
     }
 
     private void stand(String id) {
