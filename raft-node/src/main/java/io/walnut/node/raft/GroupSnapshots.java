@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.health.DiskRoom;
+import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -8,6 +9,7 @@ import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.raftlog.RaftLog;
@@ -46,13 +48,15 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     }
 
     /** Takes a snapshot and holds it for a backup. */
-    public HeldSnapshots.Held hold(long id) throws IOException {
+    public HeldSnapshots.Held hold(long id) throws IOException, InterruptedException {
         held().release(id);
-        requireWhole();
+        awaitCheckOfGaps();
+        long findings = stateMachine.damage().findings();
+        requireWhole(findings);
         takeSnapshot();
         try {
             HeldSnapshots.Held held = held().hold(id, store, stateMachine.wal());
-            requireWhole();
+            requireWhole(findings);
             return held;
         } catch (WalCorruptException | NoSuchFileException e) {
             held().release(id);
@@ -61,9 +65,21 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
         }
     }
 
+    /** After a start or an installation, the member needs a moment to find out whether it lacks entries. */
+    private void awaitCheckOfGaps() throws IOException, InterruptedException {
+        long begin = System.nanoTime();
+        while (stateMachine.damage().uncheckedLogs().get() > 0) {
+            if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(20)) {
+                throw new IOException("it is still checking its log; try again later");
+            }
+            Thread.sleep(50);
+        }
+    }
+
     /** Entries that a repair could not get are gaps with good checksums, which a backup would take for cleaned ones. */
-    private void requireWhole() throws WalCorruptException {
-        if (stateMachine.damage().places() > 0) {
+    private void requireWhole(long findingsBefore) throws WalCorruptException {
+        Damage damage = stateMachine.damage();
+        if (damage.uncheckedLogs().get() > 0 || damage.places() > 0 || damage.findings() != findingsBefore) {
             throw new WalCorruptException("its log lacks entries; ask another node, or wait for the repair");
         }
     }
