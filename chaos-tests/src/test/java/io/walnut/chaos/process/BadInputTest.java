@@ -73,9 +73,9 @@ class BadInputTest {
         assertThat(LogContent.of(walnut, KEPT)).isEqualTo(KEPT_RECORDS);
     }
 
-    /** The program, told where the cluster is. */
+    /** Runs in this JVM. Large records and Ctrl-C go through the installed program, with its heap. */
     private static Program.Ended walnut(String... arguments) throws Exception {
-        return Program.run(with(arguments));
+        return InlineProgram.run(with(arguments));
     }
 
     private static List<String> with(String... arguments) {
@@ -147,7 +147,7 @@ class BadInputTest {
         walnut.createLog(log);
         Path file = file("alone.txt", "x".repeat(bytes));
 
-        Program.Ended ended = walnut("append", log, file.toString())
+        Program.Ended ended = Program.run(with("append", log, file.toString()))
                 .expect(bytes > LARGEST_LINE ? 1 : 2)
                 .says("no line is acknowledged", "no other line of this run is in the log");
 
@@ -177,7 +177,7 @@ class BadInputTest {
         lines.set(10_000, "x".repeat(bytes));
         Path file = file("middle.txt", lines.toArray(String[]::new));
 
-        Program.Ended ended = walnut("append", log, file.toString())
+        Program.Ended ended = Program.run(with("append", log, file.toString()))
                 .expect(2)
                 .says("no other line of this run is in the log", "line 10001 has " + bytes + " bytes");
 

@@ -41,7 +41,7 @@ class LogVerbsTest {
     private static Program.Ended walnut(String... arguments) throws Exception {
         var all = new ArrayList<>(List.of("--endpoints", cluster.endpoints(), "--output", "json"));
         all.addAll(List.of(arguments));
-        return Program.run(all);
+        return InlineProgram.run(all);
     }
 
     private static JsonNode json(Program.Ended ended) throws Exception {

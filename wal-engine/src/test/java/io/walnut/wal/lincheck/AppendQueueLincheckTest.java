@@ -83,11 +83,17 @@ class AppendQueueLincheckTest {
 
     @Test
     void everyInterleavingIsThatOfAList() {
-        Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Queue.class);
+        Interleavings.briefly(SCENARIOS).sequentialSpecification(Model.class).check(Queue.class);
     }
 
     @Test
     void soItIsWhenAllRunAtOnce() {
         Interleavings.atOnce(SCENARIOS).sequentialSpecification(Model.class).check(Queue.class);
+    }
+
+    @Test
+    @Tag("slow")
+    void theSameHoldsInMoreInterleavings() {
+        Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Queue.class);
     }
 }

@@ -77,11 +77,17 @@ class CloseVersusReadLincheckTest {
 
     @Test
     void aReaderGetsTheRecordOrHearsThatTheLogIsClosed() {
-        Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Closing.class);
+        Interleavings.briefly(SCENARIOS).sequentialSpecification(Model.class).check(Closing.class);
     }
 
     @Test
     void soItIsWhenAllRunAtOnce() {
         Interleavings.atOnce(SCENARIOS).sequentialSpecification(Model.class).check(Closing.class);
+    }
+
+    @Test
+    @Tag("slow")
+    void theSameHoldsInMoreInterleavings() {
+        Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Closing.class);
     }
 }

@@ -72,11 +72,17 @@ class DurableLsnLincheckTest {
 
     @Test
     void itAdvancesInOrderWhateverIsWrittenFirst() {
-        Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Watermark.class);
+        Interleavings.briefly(SCENARIOS).sequentialSpecification(Model.class).check(Watermark.class);
     }
 
     @Test
     void soItDoesWhenAllRunAtOnce() {
         Interleavings.atOnce(SCENARIOS).sequentialSpecification(Model.class).check(Watermark.class);
+    }
+
+    @Test
+    @Tag("slow")
+    void theSameHoldsInMoreInterleavings() {
+        Interleavings.oneByOne(SCENARIOS).sequentialSpecification(Model.class).check(Watermark.class);
     }
 }

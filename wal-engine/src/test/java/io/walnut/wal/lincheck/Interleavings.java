@@ -48,6 +48,11 @@ final class Interleavings {
         return with(new ModelCheckingOptions(), scenarios).addGuarantee(alone());
     }
 
+    /** Like {@link #oneByOne}, with the first half of the orders. */
+    static ModelCheckingOptions briefly(ExecutionScenario... scenarios) {
+        return oneByOne(scenarios).invocationsPerIteration(RUNS / 2);
+    }
+
     /** All threads run at once, as the processor has it. */
     static StressOptions atOnce(ExecutionScenario... scenarios) {
         return with(new StressOptions(), scenarios);
