@@ -110,6 +110,10 @@
             <configuration>
               <!-- One thread runs at a time in each. -->
               <forkCount>2</forkCount>
+              <!-- The longest, that of tails, goes first. -->
+              <runOrder>reversealphabetical</runOrder>
+              <!-- Without Logback: its mail appender cannot be rewritten, and Lincheck then takes minutes to rewrite all classes one by one. -->
+              <argLine>${surefire.jvm.args} ${surefire.brief.args} -XX:+UseSerialGC -Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider</argLine>
               <groups>(${includedTestTags}) &amp; lincheck</groups>
             </configuration>
           </execution>

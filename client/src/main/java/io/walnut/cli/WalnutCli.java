@@ -47,7 +47,8 @@ public final class WalnutCli {
         return commandLine(Terminal.system(), verbs);
     }
 
-    static CommandLine commandLine(Terminal terminal, Object... verbs) {
+    /** Like {@link #commandLine(Object...)}, with other streams. */
+    public static CommandLine commandLine(Terminal terminal, Object... verbs) {
         CommandLine walnut = new CommandLine(new Top());
         CommandLine bench = new CommandLine(new BenchCommand());
         CommandLine cluster = new CommandLine(new ClusterCommand());

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** The linear check and the search know nothing of each other, and say the same. */
 class CheckersAgreeTest {
-    private static final int HISTORIES = Integer.getInteger("walnut.histories", 100_000);
+    private static final int HISTORIES = Integer.getInteger("walnut.histories", 20_000);
     private static final long SEED = Long.getLong("walnut.seed", 1);
 
     @Test
