@@ -32,7 +32,7 @@ class AlarmsTest {
         try (Members members = new Members(3);
                 Walnut walnut = Walnut.connect(members.endpoints())) {
             members.startAll(directory);
-            members.awaitReady();
+
             Alarms alarms = new Alarms(walnut.admin());
             members.stop(3);
             awaitAlarms(members, 1);

@@ -72,10 +72,11 @@ final class Members implements AutoCloseable {
                         "16MiB"));
     }
 
-    void startAll(Path directory) throws ConfigException, StartException {
+    void startAll(Path directory) throws ConfigException, StartException, InterruptedException {
         for (int n = 1; n <= count; n++) {
             start(n, config(n, "test", directory.resolve("n" + n)));
         }
+        awaitReady();
     }
 
     void start(int n, NodeConfig config, PeerCall.Interceptor... peerCalls) throws StartException {

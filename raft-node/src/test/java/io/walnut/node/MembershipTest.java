@@ -83,8 +83,9 @@ class MembershipTest {
         keys.putAll(Map.of("cluster.peers", address("n2") + "," + address("n3"), "cluster.override-addresses", "true"));
         start("n2", "n3");
         try (Walnut walnut = connect("n3")) {
-            walnut.append("log", Record.of(new byte[] {2}));
-            try (LogReader reader = walnut.read("log", ReadOptions.from(0).at(endpoint("n3")))) {
+            long token = walnut.append("log", Record.of(new byte[] {2})).token();
+            try (LogReader reader =
+                    walnut.read("log", ReadOptions.from(0).at(endpoint("n3")).after(token))) {
                 assertThat(reader).extracting(record -> (int) record.value()[0]).containsExactly(1, 2);
             }
         }

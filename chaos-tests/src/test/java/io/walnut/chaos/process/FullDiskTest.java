@@ -3,6 +3,7 @@ package io.walnut.chaos.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.client.Alarms;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
@@ -214,6 +215,14 @@ class FullDiskTest {
         }
         appendUntilRefused();
         electAnew(nodes);
+        Await.until(
+                "an alarm for each full disk",
+                () -> new Alarms(walnut.admin())
+                        .list().stream()
+                                .filter(alarm -> alarm.kind().equals("no-space"))
+                                .map(Alarms.Alarm::node)
+                                .toList()
+                                .containsAll(nodes));
 
         Path file = directory.resolve("refused.txt");
         Files.writeString(file, "never appended\n");

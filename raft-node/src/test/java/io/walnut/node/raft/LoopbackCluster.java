@@ -61,6 +61,12 @@ public final class LoopbackCluster implements AutoCloseable {
             cluster.start(peer.id());
         }
         ElectionPause.standNow(cluster.node("n1").division(), Duration.ZERO);
+        // A member that misses the founding has no vote until it has caught up.
+        await(
+                "all members vote",
+                () -> cluster.running.values().stream()
+                        .allMatch(node -> node.appliedIndex() >= 0
+                                && node.missingEntries().isEmpty()));
         return cluster;
     }
 
