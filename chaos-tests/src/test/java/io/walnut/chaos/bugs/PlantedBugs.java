@@ -121,7 +121,14 @@ final class PlantedBugs {
                         DIVERGENT,
                         REPLICAS_DIFFER),
                 bug("vote-not-persisted", KILL_MAJORITY, KILLED, Trial.NODE_ENDED),
-                bug("roll-off-by-one", KILL_MAJORITY, KILLED.in(SNAPSHOTS), Trial.NODE_ENDED, LOST),
+                bug(
+                        "roll-off-by-one",
+                        KILL_MAJORITY,
+                        KILLED.in(SNAPSHOTS),
+                        Trial.NODE_ENDED,
+                        LOST,
+                        DIVERGENT,
+                        Trial.DAMAGED),
                 bug(
                         "snapshot-without-tail",
                         SNAPSHOT_INSTALL,

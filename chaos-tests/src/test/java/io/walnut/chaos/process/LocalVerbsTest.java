@@ -92,15 +92,13 @@ class LocalVerbsTest {
             up(cluster, "--port", "" + (PORT + 100)).expect(0);
             assertThat(down(cluster).expect(0).out()).contains("stopped 3 nodes");
             assertThat(down(cluster).expect(0).out()).contains("no node was running");
-            Path manifest;
+            Path votes;
             try (Stream<Path> files = Files.walk(cluster.resolve("n1"))) {
-                manifest = files.filter(file -> file.endsWith("MANIFEST"))
-                        .findFirst()
-                        .orElseThrow();
+                votes = files.filter(file -> file.endsWith("votes")).findFirst().orElseThrow();
             }
-            byte[] bytes = Files.readAllBytes(manifest);
+            byte[] bytes = Files.readAllBytes(votes);
             bytes[bytes.length / 2] ^= 1;
-            Files.write(manifest, bytes);
+            Files.write(votes, bytes);
 
             Program.Ended started = up(cluster).expect(1);
             started.says(

@@ -14,6 +14,7 @@ import io.walnut.wal.WalObserver;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -38,6 +39,9 @@ public final class AlarmWatch {
     final SyncTimes syncs;
     /** The members to which the alarms are on their way. */
     private final Set<String> sending = ConcurrentHashMap.newKeySet();
+
+    /** What members said when they were last sent the alarms. A disk that hangs can hold up heartbeats, but not that answer. */
+    private final Map<String, Integer> told = new ConcurrentHashMap<>();
 
     private volatile @Nullable RaftGroupNode member;
 
@@ -84,7 +88,7 @@ public final class AlarmWatch {
             if (self != null && self.leader().filter(from::equals).isPresent()) {
                 board.adopt(bytes.toByteArray());
             }
-            return ByteString.EMPTY;
+            return ByteString.copyFromUtf8(Integer.toString(vitals().troubles()));
         });
     }
 
@@ -125,14 +129,20 @@ public final class AlarmWatch {
         }
         if (rules == null) {
             rules = new AlarmRules(board);
+            told.clear();
         }
-        board.update(rules.causes(nowNanos, committed, all), System.currentTimeMillis());
+        Map<String, Integer> causes = rules.causes(nowNanos, committed, all);
+        told.keySet()
+                .retainAll(followers.stream()
+                        .filter(follower -> !follower.answers())
+                        .map(Reading::node)
+                        .toList());
+        told.forEach((node, bits) -> causes.merge(node, bits, (known, said) -> known | said));
+        board.update(causes, System.currentTimeMillis());
         for (Reading follower : followers) {
             Vitals heard = follower.vitals();
-            if (heard != null && heard.alarmsHash() != board.hash() && sending.add(follower.node())) {
-                var _ = PeerRequests.call(
-                                self.division(), follower.node(), REQUEST, ByteString.copyFrom(board.encode()))
-                        .whenComplete((_, _) -> sending.remove(follower.node()));
+            if (!follower.answers() || (heard != null && heard.alarmsHash() != board.hash())) {
+                send(self, follower.node());
             }
         }
         List<String> faster = AlarmRules.muchFaster(own, all);
@@ -143,6 +153,16 @@ public final class AlarmWatch {
                     .daemon()
                     .name("hand-over")
                     .start(() -> self.transferLeadership(TRANSFER, faster::contains));
+        }
+    }
+
+    private void send(RaftGroupNode self, String to) {
+        if (sending.add(to)) {
+            var _ = PeerRequests.call(self.division(), to, REQUEST, ByteString.copyFrom(board.encode()))
+                    .whenComplete((answer, _) -> {
+                        sending.remove(to);
+                        told.put(to, answer == null ? 0 : Integer.parseInt(answer.toStringUtf8()));
+                    });
         }
     }
 }
