@@ -38,7 +38,7 @@ class DamagedLeaderTest {
     private static final int RECORD_BYTES = 900 << 10;
 
     /** The beginning of the fifth record: what is sent before it fills a request. */
-    private static final String DAMAGED = "4" + "x".repeat(100);
+    private static final String DAMAGED = "<4>" + "x".repeat(100);
 
     @TempDir
     Path directory;
@@ -59,7 +59,8 @@ class DamagedLeaderTest {
             NodeLayout other = followers.getLast();
             cluster.kill(follower.id());
             for (int i = 0; i < RECORDS; i++) {
-                walnut.append(LOG, Record.of((i + "x".repeat(RECORD_BYTES)).getBytes(StandardCharsets.UTF_8)));
+                walnut.append(
+                        LOG, Record.of(("<" + i + ">" + "x".repeat(RECORD_BYTES)).getBytes(StandardCharsets.UTF_8)));
             }
 
             flipByte(leader);
