@@ -2,15 +2,18 @@ package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.cli.Terminal;
+import io.walnut.cli.WalnutCli;
 import io.walnut.cli.storage.ClusterHash;
 import io.walnut.client.Walnut;
-import io.walnut.node.Main;
+import io.walnut.node.backup.SnapshotCommand;
 import io.walnut.node.local.FreePorts;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
-import io.walnut.node.raft.GroupDirectories;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -70,10 +73,23 @@ class BackupUnderLoadTest {
         }
     }
 
-    static void run(Object... arguments) {
-        assertThat(Main.commandLine()
-                        .execute(Stream.of(arguments).map(String::valueOf).toArray(String[]::new)))
+    static void run(Object... arguments) throws Exception {
+        Program.start(Stream.of(arguments).map(String::valueOf).toList())
+                .await(Duration.ofMinutes(20))
+                .expect(0);
+    }
+
+    /** In this process, so that no JVM has to start first. */
+    static void snapshot(NodeLayout node) {
+        assertThat(WalnutCli.commandLine(new SnapshotCommand(Terminal.system()))
+                        .execute("cluster", "snapshot", "--endpoints", node.endpoint(), "--node", node.id()))
                 .isZero();
+    }
+
+    static Path groupIn(Path data) throws IOException {
+        try (Stream<Path> groups = Files.list(data.resolve("raft"))) {
+            return groups.findFirst().orElseThrow();
+        }
     }
 
     static Walnut started(LocalCluster cluster) throws Exception {
@@ -99,7 +115,7 @@ class BackupUnderLoadTest {
         return node.id() + "=" + node.host() + ":" + node.peerPort() + ":" + node.clientPort();
     }
 
-    private static LocalCluster restored(Path backups, String point, int size) throws IOException {
+    private static LocalCluster restored(Path backups, String point, int size) throws Exception {
         Path directory = backups.resolveSibling("restored-" + size);
         List<NodeLayout> nodes = new ArrayList<>();
         for (int n = 1; n <= size; n++) {
@@ -114,7 +130,7 @@ class BackupUnderLoadTest {
                 data,
                 "--peers",
                 nodes.stream().map(BackupUnderLoadTest::peer).collect(Collectors.joining(",")));
-        String id = GroupDirectories.in(data.resolve("raft")).getFirst().toString();
+        String id = groupIn(data).getFileName().toString();
         LocalCluster.create(
                         directory, nodes, LocalCluster.Settings.ofNodes(size).with("cluster.id", id))
                 .close();

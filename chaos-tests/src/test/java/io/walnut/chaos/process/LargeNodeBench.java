@@ -4,6 +4,7 @@ import static io.walnut.chaos.process.BackupUnderLoadTest.run;
 import static io.walnut.chaos.process.BackupUnderLoadTest.started;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.io.MoreFiles;
 import com.google.errorprone.annotations.FormatMethod;
 import io.walnut.chaos.Await;
 import io.walnut.client.ClusterMembers;
@@ -11,8 +12,6 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.rpc.admin.RemoteSnapshot;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
@@ -58,14 +57,14 @@ class LargeNodeBench {
                             walnut.append("bulk", Record.of(new byte[1]));
                         }));
             }
-            print("snapshot: %.2f s", seconds(() -> RemoteSnapshot.take(walnut.admin(), one.endpoints())));
+            print("snapshot: %.2f s", seconds(() -> BackupUnderLoadTest.snapshot(one.node("n1"))));
             Path backups = directory.resolve("backups");
             for (String which : List.of("first", "second")) {
                 print(
                         "%s backup: %.2f s",
                         which, seconds(() -> run("backup", "create", backups, "--endpoints", one.endpoints())));
             }
-            DurableFiles.deleteTree(backups);
+            MoreFiles.deleteRecursively(backups);
             print(
                     "clone of three nodes: %.2f s",
                     seconds(() -> run("cluster", "clone", clone, "--endpoints", one.endpoints())));

@@ -100,6 +100,15 @@ class RollingUpgradeTest {
         if (!Files.exists(checkout)) {
             run("git", "clone", "--quiet", "--no-checkout", "..", checkout.toString());
             run("git", "-C", checkout.toString(), "checkout", "--quiet", OLD);
+            Path pom = checkout.resolve("pom.xml"); // that commit has lint warnings
+            Files.writeString(
+                    pom,
+                    Files.readString(pom)
+                            .replace("<arg>-Werror</arg>", "")
+                            .replace(
+                                    "-Xplugin:ErrorProne",
+                                    "-Xplugin:ErrorProne -XepDisableAllChecks -XepAllErrorsAsWarnings")
+                            .replace("NullAway:ERROR", "NullAway:OFF"));
             run(checkout.resolve("walnut").toString(), "--version");
         }
         return checkout.resolve("deploy/target/walnut-0.1.0-SNAPSHOT/lib") + "/*";

@@ -7,8 +7,6 @@ import io.walnut.cli.storage.ClusterHash;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
-import io.walnut.node.raft.GroupDirectories;
-import io.walnut.node.rpc.admin.RemoteSnapshot;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -152,12 +150,12 @@ class SnapshotKillTest {
     }
 
     private long take(String id) {
-        return RemoteSnapshot.take(walnut.admin(), cluster.node(id).endpoint());
+        BackupUnderLoadTest.snapshot(cluster.node(id));
+        return walnut.status(cluster.node(id).endpoint()).snapshotIndex();
     }
 
     private Path group(String id) throws IOException {
-        Path raft = cluster.node(id).dataDirectory().resolve("raft");
-        return raft.resolve(GroupDirectories.in(raft).getFirst().toString());
+        return BackupUnderLoadTest.groupIn(cluster.node(id).dataDirectory());
     }
 
     private Stream<File> files(String id, String directory) throws IOException {
