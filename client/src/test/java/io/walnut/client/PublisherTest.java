@@ -59,7 +59,7 @@ class PublisherTest {
     }
 
     private FlowPublisherVerification<Long> verification(boolean tail) {
-        return new FlowPublisherVerification<>(new TestEnvironment(10_000, 30, 20), 1_000) {
+        return new FlowPublisherVerification<>(environment(), 1_000) {
             @Override
             public Flow.Publisher<Long> createFlowPublisher(long elements) {
                 // The one rule that asks for more records cancels after a few.
@@ -80,7 +80,7 @@ class PublisherTest {
 
     @Test
     void aTailPublishesNewRecordsUntilTheClientIsClosed() throws Exception {
-        var subscriber = new TestEnvironment(10_000, 30, 20)
+        var subscriber = environment()
                 .newManualSubscriber(FlowAdapters.toPublisher(client.tailPublisher("log", ReadOptions.from(RECORDS))));
         subscriber.request(1);
         subscriber.expectNone();
@@ -88,6 +88,11 @@ class PublisherTest {
         assertThat(subscriber.nextElement().offset()).isEqualTo(RECORDS);
         client.close();
         assertThat(subscriber.expectError(IllegalStateException.class)).hasMessageContaining("client is closed");
+    }
+
+    /** Whatever its timeout, the TCK looks for an expected error only once, after the interval given last. */
+    private static TestEnvironment environment() {
+        return new TestEnvironment(10_000, 30, 1_500);
     }
 
     /** Passes every signal on, with offsets in place of records, which the TCK could not compare. */
