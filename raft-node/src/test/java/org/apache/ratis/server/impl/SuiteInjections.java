@@ -9,14 +9,19 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.grpc.metrics.GrpcServerMetrics;
 import org.apache.ratis.grpc.server.GrpcServicesImpl;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.CodeInjectionForTesting;
+import org.apache.ratis.util.ProtoUtils;
 
 /**
  * Runs the code with which Ratis's suites delay and block requests, at the points that our transport bypasses. That code sleeps. It
@@ -60,6 +65,12 @@ final class SuiteInjections implements PeerCall.Interceptor {
             TermIndex previous = request.hasPreviousLog() ? TermIndex.valueOf(request.getPreviousLog()) : null;
             CodeInjectionForTesting.execute(RaftServerImpl.APPEND_ENTRIES, server.getId(), from, previous, request);
             CodeInjectionForTesting.execute(RaftServerImpl.LOG_SYNC, server.getId(), null);
+        }
+        if (call.request() instanceof InstallSnapshotRequestProto part
+                && part.getSnapshotChunk().getDone()) {
+            // TestRaftSnapshotWithGrpc reads the counter of Ratis's appender.
+            RaftGroupId group = ProtoUtils.toRaftGroupId(part.getServerRequest().getRaftGroupId());
+            new GrpcServerMetrics(RaftGroupMemberId.valueOf(from, group).toString()).onInstallSnapshot();
         }
         return next.handle(call).thenApply(MessageLite.class::cast);
     }

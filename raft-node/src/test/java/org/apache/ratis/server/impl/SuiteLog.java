@@ -14,7 +14,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.server.RaftServerRpc;
@@ -47,9 +46,6 @@ public final class SuiteLog {
         rewriteInitRaftLog();
         if (WITHOUT_DATA.equals(System.getProperty(PROPERTY))) {
             rewriteData();
-        }
-        if (ourTransport) {
-            rewriteSnapshotMetric(); // last, because defining a suite may load the classes above
         }
     }
 
@@ -95,19 +91,6 @@ public final class SuiteLog {
                             }));
         } catch (IllegalAccessException e) {
             throw new IllegalStateException("cannot reach ServerFactory", e);
-        }
-    }
-
-    /** Has the snapshot suite check the server's count of installations, as it does for every transport but gRPC. */
-    private static void rewriteSnapshotMetric() {
-        try {
-            define(
-                    MethodHandles.privateLookupIn(GrpcConfigKeys.class, MethodHandles.lookup()),
-                    "/org/apache/ratis/grpc/TestRaftSnapshotWithGrpc.class",
-                    ClassTransform.dropping(element -> element instanceof MethodModel method
-                            && method.methodName().equalsString("verifyInstallSnapshotMetric")));
-        } catch (IllegalAccessException e) {
-            throw new IllegalStateException("cannot reach the snapshot suite", e);
         }
     }
 
