@@ -11,6 +11,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -74,7 +75,8 @@ class IsolationBench {
                         new Row("stopped readers", 3, reader(Duration.ofHours(1))),
                         new Row("flood of bytes", 4, flood(64 << 10)),
                         new Row("flood of requests", 32, flood(10)),
-                        new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)))
+                        new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)),
+                        new Row("garbage, not to a node", 3, (_, _, connections) -> control(connections)))
                 .filter(row -> row.name.contains(System.getProperty("row", "")))
                 .toList();
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
@@ -197,6 +199,13 @@ class IsolationBench {
             for (Socket socket : open) {
                 socket.close();
             }
+        }
+    }
+
+    /** What the sender and the kernel alone cost on this machine: nothing accepts these connections. */
+    private static void control(LongAdder connections) throws InterruptedException, IOException {
+        try (ServerSocket port = new ServerSocket(0, 4096, InetAddress.getLoopbackAddress())) {
+            garbage("127.0.0.1:" + port.getLocalPort(), connections);
         }
     }
 
