@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param walDurableLsn end of the WAL on the disk of the node: every LSN below it is durable
  * @param snapshotIndex Raft index of the newest snapshot of the node
  * @param storageFull whether the disk of the node has no room for more records
- * @param damagedPlaces number of places in the WAL where a read has found wrong bytes since the node was started
+ * @param damagedPlaces number of places in the WAL that are damaged and not repaired yet
  * @param started when the node was started, by its own clock
  * @param storageSlow the node's disk hangs, or is much slower than those of the other nodes
  * @param notReady why the node should not be sent work at the moment; empty when it is ready
@@ -137,7 +137,7 @@ public record ClusterStatus(
      *
      * @param walBytes size of the segment files
      * @param unneededBytes the part of them before the oldest record of any log, which later snapshots release
-     * @param oldestLog the log with the oldest record, which keeps that segment and all later ones; empty if no log has records
+     * @param oldestLog the log with the oldest record, which keeps segments until they are cleaned; empty if no log has records
      */
     public record Disk(long walBytes, long unneededBytes, long freeBytes, String oldestLog) {
         static Disk of(DiskUse disk) {
