@@ -10,14 +10,12 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RaftStatus;
-import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
 import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
-import io.walnut.wal.metrics.WalMetrics;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -57,22 +55,14 @@ public final class Node implements AutoCloseable {
     private final RaftGroupNode group;
     private final GroupLogs logs;
     private final RpcServer rpc;
-    private final NodeMetrics metrics;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final Deque<AutoCloseable> opened;
 
-    private Node(
-            NodeConfig config,
-            RaftGroupNode group,
-            GroupLogs logs,
-            RpcServer rpc,
-            NodeMetrics metrics,
-            Deque<AutoCloseable> opened) {
+    private Node(NodeConfig config, RaftGroupNode group, GroupLogs logs, RpcServer rpc, Deque<AutoCloseable> opened) {
         this.config = config;
         this.group = group;
         this.logs = logs;
         this.rpc = rpc;
-        this.metrics = metrics;
         this.opened = opened;
     }
 
@@ -127,9 +117,8 @@ public final class Node implements AutoCloseable {
             DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
             NodeMetrics metrics = new NodeMetrics();
             Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system()));
-            RaftOptions raft = options(config, directory.raft())
-                    .withGuard(guard)
-                    .withWalObserver(new WalMetrics(metrics.registry(), "walnut_wal"));
+            RaftOptions raft =
+                    options(config, directory.raft()).withGuard(guard).withWalObserver(metrics.walObserver());
             RaftGroupNode group = opened(opened, RaftGroupNode.start(member.apply(raft), onFailure));
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
@@ -139,11 +128,11 @@ public final class Node implements AutoCloseable {
                     embedded
                             ? RpcServer.startInProcess(config, logs, metrics)
                             : RpcServer.start(config, logs, metrics, guard, new AdminServices(group, config)));
-            Node node = new Node(config, group, logs, rpc, metrics, opened);
+            Node node = new Node(config, group, logs, rpc, opened);
             if (embedded) {
                 return node;
             }
-            node.registerGauges();
+            NodeGauges.register(metrics, group, logs, node::health);
             opened(
                     opened,
                     new HttpPort(
@@ -151,7 +140,7 @@ public final class Node implements AutoCloseable {
                                     config.bindHost(), config.ports().http()),
                             guard,
                             node::health,
-                            metrics.registry(),
+                            metrics,
                             Map.of(
                                     "version",
                                     Build.version(),
@@ -245,33 +234,6 @@ public final class Node implements AutoCloseable {
                 .withSegmentBytes(config.segmentBytes())
                 .withSnapshots(new RaftOptions.Snapshots(
                         config.snapshot().everyBytes(), config.snapshot().every()));
-    }
-
-    private void registerGauges() {
-        for (Alarm.Kind kind : Alarm.Kind.values()) {
-            metrics.gauge(
-                    "walnut_alarms_" + kind.toString().replace('-', '_'),
-                    () -> group.alarms().board().active().stream()
-                            .filter(alarm -> alarm.kind() == kind)
-                            .count());
-        }
-        metrics.gauge("walnut_paused_seconds", () -> group.alarms().pauses().millis() / 1e3);
-        metrics.gauge("walnut_has_leader", () -> group.leader().isPresent() ? 1 : 0);
-        metrics.gauge("walnut_is_leader", () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
-        metrics.gauge("walnut_raft_term", () -> group.status().term());
-        metrics.gauge("walnut_raft_commit_index", () -> group.status().commitIndex());
-        metrics.gauge("walnut_raft_applied_index", group::appliedIndex);
-        metrics.gauge("walnut_raft_snapshot_index", () -> group.status().snapshotIndex());
-        metrics.gauge("walnut_append_in_flight_bytes", () -> logs.batcher().inFlightBytes());
-        metrics.gauge("walnut_ready", () -> health().ready() ? 1 : 0);
-        metrics.gauge("walnut_disk_free_bytes", group::freeDiskBytes);
-        metrics.gauge("walnut_storage_full", () -> group.storageFull().isPresent() ? 1 : 0);
-        metrics.gauge("walnut_storage_slow", () -> group.slowDisk().isPresent() ? 1 : 0);
-        metrics.gauge("walnut_wal_damaged_places", group::damagedPlaces);
-        metrics.gauge("walnut_wal_lost_ranges", group::lostRanges);
-        metrics.gauge(
-                "walnut_wal_repaired_entries", () -> group.storage().progress().repairedEntries());
-        metrics.gauge("walnut_logs", () -> group.logs().size());
     }
 
     /** Returns the current health of this node. Never waits for the disk. */

@@ -1,6 +1,5 @@
 package io.walnut.node.http;
 
-import com.codahale.metrics.MetricRegistry;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
@@ -25,6 +24,7 @@ import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
 import io.walnut.node.door.Door;
 import io.walnut.node.door.PortThreads;
 import io.walnut.node.door.Visitor;
+import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Guard;
 import io.walnut.node.security.RefusedException;
@@ -62,7 +62,7 @@ public final class HttpPort implements AutoCloseable {
             InetSocketAddress address,
             Guard guard,
             Supplier<Health> health,
-            MetricRegistry metrics,
+            NodeMetrics metrics,
             Map<String, String> build)
             throws IOException {
         this.door = new Door(guard, "HTTP", "http/1.1", 0);

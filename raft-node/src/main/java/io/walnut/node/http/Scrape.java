@@ -1,6 +1,5 @@
 package io.walnut.node.http;
 
-import com.codahale.metrics.MetricRegistry;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufOutputStream;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.FullHttpResponse;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
@@ -14,6 +13,7 @@ import io.prometheus.metrics.instrumentation.dropwizard.DropwizardExports;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.prometheus.metrics.model.snapshots.InfoSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
+import io.walnut.node.metrics.NodeMetrics;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Collections;
@@ -24,9 +24,9 @@ import java.util.stream.Stream;
 /** One request for the metrics. Prometheus's library chooses the format and the compression. */
 record Scrape(HttpRequest request, FullHttpResponse response)
         implements PrometheusHttpExchange, PrometheusHttpRequest, PrometheusHttpResponse {
-    static PrometheusScrapeHandler handler(MetricRegistry metrics, Map<String, String> build) {
+    static PrometheusScrapeHandler handler(NodeMetrics metrics, Map<String, String> build) {
         PrometheusRegistry registry = new PrometheusRegistry();
-        registry.register(new DropwizardExports(metrics));
+        registry.register(new DropwizardExports(metrics.registry()));
         InfoSnapshot info = InfoSnapshot.builder()
                 .name("walnut_build")
                 .help("The versions that this node runs on.")

@@ -5,6 +5,7 @@ import com.codahale.metrics.Gauge;
 import com.codahale.metrics.Histogram;
 import com.codahale.metrics.MetricRegistry;
 import com.codahale.metrics.Timer;
+import io.walnut.wal.metrics.WalMetrics;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
@@ -53,6 +54,11 @@ public final class NodeMetrics {
     /** Registers a gauge, whose value is computed each time the metrics are read. */
     public final void gauge(String name, Supplier<? extends Number> value) {
         registry.register(name, (Gauge<Number>) value::get);
+    }
+
+    /** Registers the metrics of the node's WAL, and returns what updates them. */
+    public WalMetrics walObserver() {
+        return new WalMetrics(registry, "walnut_wal");
     }
 
     public MetricRegistry registry() {

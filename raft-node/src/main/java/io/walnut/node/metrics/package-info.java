@@ -1,4 +1,4 @@
-/** Declares the metrics of a node, which the other packages update. Imports none of our packages. */
+/** Declares the metrics of a node, which the other packages update. Imports no other package of the node. */
 @NullMarked
 package io.walnut.node.metrics;
 

@@ -26,7 +26,7 @@ class HttpPortTest {
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 Guard.plaintext("n1"),
                 () -> health,
-                metrics.registry(),
+                metrics,
                 Map.of("version", "1.2.3"));
     }
 
