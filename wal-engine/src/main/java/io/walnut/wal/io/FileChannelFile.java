@@ -212,7 +212,7 @@ final class FileChannelFile implements StorageFile {
     /** Only for writes through the page cache. Direct writes to reserved blocks do not run in parallel on every file system. */
     @Override
     public boolean reserve(long bytes) {
-        if (direct != null || !Fallocate.reserve(path, bytes)) {
+        if (direct != null || !LinuxFiles.reserve(path, bytes)) {
             return false;
         }
         zeros = new ZerosAhead(bytes);

@@ -63,7 +63,7 @@ public final class FileChannelStorage implements Storage {
      * Returns whether direct I/O is possible in units of {@link Blocks#BYTES}. The JDK requires multiples of the block size
      * that the file system reports, which can be a megabyte on a network file system.
      */
-    private static boolean supportsDirectBlocks(Path directory) {
+    static boolean supportsDirectBlocks(Path directory) {
         try {
             return Files.getFileStore(directory).getBlockSize() <= Blocks.BYTES;
         } catch (IOException | UnsupportedOperationException e) { // for example if /proc is hidden

@@ -7,6 +7,7 @@ import io.walnut.wal.format.InvalidBytesException;
 import io.walnut.wal.format.NewerVersionException;
 import io.walnut.wal.format.SegmentHeader;
 import io.walnut.wal.format.SegmentTrailer;
+import io.walnut.wal.io.PastCache;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.recovery.ScrubFinding;
 import io.walnut.wal.segment.Segment;
@@ -27,7 +28,7 @@ public final class FrameCheck {
     private final StorageFile file;
     private final Consumer<ScrubFinding> found;
     private final IntConsumer pace;
-    private ByteBuffer chunk = buffer(CHUNK_BYTES);
+    private ByteBuffer chunk = PastCache.buffer(CHUNK_BYTES);
     private long chunkFrom;
     private long chunkTo;
 
@@ -42,12 +43,6 @@ public final class FrameCheck {
         this.file = segment.file();
         this.found = found;
         this.pace = pace;
-    }
-
-    private static ByteBuffer buffer(int bytes) {
-        return ByteBuffer.allocateDirect(bytes + Blocks.BYTES)
-                .alignedSlice(Blocks.BYTES)
-                .limit(bytes);
     }
 
     /** The caller has retained the segment. */
@@ -111,11 +106,12 @@ public final class FrameCheck {
 
     private void fill(long position, long limit) throws IOException, InvalidBytesException {
         long from = position & -Blocks.BYTES;
-        if (limit - from > chunk.capacity()) {
-            chunk = buffer((int) Blocks.roundUp(limit - from));
+        int bytes = (int) Math.max(CHUNK_BYTES, Blocks.roundUp(limit - from));
+        if (bytes > chunk.capacity()) {
+            chunk = PastCache.buffer(bytes + CHUNK_BYTES); // the next frame may be a little larger
         }
         chunkTo = chunkFrom; // nothing is valid if the read fails
-        chunk.clear();
+        chunk.clear().limit(bytes);
         int read = file.readPastCache(chunk, from);
         chunk.clear().order(ByteOrder.LITTLE_ENDIAN);
         pace.accept(read);

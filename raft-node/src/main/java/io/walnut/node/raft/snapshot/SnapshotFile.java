@@ -54,8 +54,9 @@ public record SnapshotFile(String name, long bytes, String stamp) {
     /** Fills the buffer, unless the file ends before, and returns it ready to be read. */
     static ByteBuffer read(FileChannel file, long position, ByteBuffer buffer) throws IOException {
         buffer.clear();
+        long length = file.size(); // direct I/O cannot read on from an end that is not aligned
         int read = 0;
-        while (buffer.hasRemaining() && read >= 0) {
+        while (buffer.hasRemaining() && read >= 0 && position + buffer.position() < length) {
             read = file.read(buffer, position + buffer.position());
         }
         return buffer.flip();

@@ -2,6 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
+import io.walnut.wal.io.PastCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -91,7 +92,7 @@ public final class SnapshotPush {
         if (from == end && end > 0) {
             return;
         }
-        ByteBuffer buffer = ByteBuffer.allocate(SnapshotFile.PART_BYTES);
+        ByteBuffer buffer = PastCache.buffer(SnapshotFile.PART_BYTES);
         long position = from;
         do {
             ByteArrayDataOutput part = request(SnapshotReceiver.PART);

@@ -3,6 +3,7 @@ package io.walnut.node.raft.snapshot;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.io.PastCache;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -196,6 +197,7 @@ public final class SnapshotReceiver {
                     e instanceof WalCorruptException ? DAMAGED : FAILED,
                     "its copy of " + file.name() + " is not usable: " + e.getMessage());
         }
+        PastCache.forget(unfinished(file));
         Files.move(unfinished(file), finished(file), StandardCopyOption.ATOMIC_MOVE);
         return reply(OK, "");
     }

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.wal.io.PastCache;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -63,12 +64,13 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
         this.requestId = requestId;
         this.chunkBytes = chunkBytes;
         this.envelope = envelope;
+        PastCache pastCache = new PastCache(directory);
         for (FileInfo file : snapshot.getFiles()) {
             Path name = Path.of(RaftStorageDirectory.STATE_MACHINE_DIR_NAME)
                     .resolve(directory.toAbsolutePath().relativize(file.getPath()));
             try {
                 long bytes = Files.size(file.getPath());
-                files.add(new Open(name.toString(), FileChannel.open(file.getPath()), bytes));
+                files.add(new Open(name.toString(), pastCache.open(file.getPath()), bytes));
                 totalBytes += bytes;
             } catch (IOException e) {
                 close();
@@ -105,7 +107,7 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
                 .setTotalSize(totalBytes);
     }
 
-    /** Returns a view of {@code buffer}, filled from a file. Thread-safe. */
+    /** Returns a view of {@code buffer}, filled from a file. Its size and the position must be aligned. Thread-safe. */
     ByteString read(int file, long position, ByteBuffer buffer) throws IOException {
         return UnsafeByteOperations.unsafeWrap(SnapshotFile.read(files.get(file).channel, position, buffer));
     }
@@ -158,7 +160,10 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
             int length = (int) Math.min(chunkBytes, from.bytes - position);
             ByteString data;
             try {
-                data = read(file, position, ByteBuffer.allocate(length));
+                int before = position % PastCache.ALIGNMENT;
+                int aligned = Math.ceilDiv(before + length, PastCache.ALIGNMENT) * PastCache.ALIGNMENT;
+                data = read(file, position - before, ByteBuffer.allocate(aligned))
+                        .substring(before, before + length);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
