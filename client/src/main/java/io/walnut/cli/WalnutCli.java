@@ -87,6 +87,15 @@ public final class WalnutCli {
             }
         }
         walnut.addSubcommand(new AutoComplete.GenerateCompletion());
+        return configured(walnut, terminal);
+    }
+
+    /** A command line with only this command. Inspecting all the others takes a third of a second. */
+    public static CommandLine only(Object verb) {
+        return configured(new CommandLine(new Top()).addSubcommand(verb), Terminal.system());
+    }
+
+    private static CommandLine configured(CommandLine walnut, Terminal terminal) {
         setVersion(walnut);
         Examples.addTo(walnut);
         walnut.setCaseInsensitiveEnumValuesAllowed(true);

@@ -35,7 +35,8 @@ public final class Main {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");
         }
-        CommandLine walnut = commandLine();
+        CommandLine walnut =
+                args.length > 0 && args[0].equals("server") ? WalnutCli.only(new ServerCommand()) : commandLine();
         OutputWatch.install(walnut);
         System.exit(walnut.execute(args));
     }
