@@ -2,6 +2,9 @@ package io.walnut.chaos.process;
 
 import static io.walnut.chaos.process.BackupUnderLoadTest.run;
 import static io.walnut.chaos.process.BackupUnderLoadTest.started;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.MoreFiles;
@@ -12,10 +15,12 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
+import io.walnut.wal.io.PastCache;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -31,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class LargeNodeBench {
     private static final long MIB = Long.getLong("mib", 10_240);
+    private static final boolean BACKUPS = Boolean.parseBoolean(System.getProperty("backups", "true"));
     private static final Duration LIMIT = Duration.ofMinutes(20);
 
     private static final Duration PHASE = Duration.ofSeconds(15);
@@ -42,8 +48,9 @@ class LargeNodeBench {
     @Test
     @Timeout(3600)
     void measure(@TempDir Path directory) throws Exception {
-        double disk = diskSpeed(directory.resolve("probe"));
-        print("%d MiB of records; the disk writes %.0f MiB/s", MIB, disk);
+        useInstallation();
+        Disk disk = Disk.measure(directory);
+        print("%d MiB of records; the disk writes %.0f MiB/s and copies %.0f MiB/s", MIB, disk.writes, disk.copies);
         Path clone = directory.resolve("clone");
         try (LocalCluster one = LocalCluster.create(directory.resolve("one"), LocalCluster.Settings.ofNodes(1));
                 Walnut walnut = started(one)) {
@@ -58,16 +65,15 @@ class LargeNodeBench {
                         }));
             }
             print("snapshot: %.2f s", seconds(() -> BackupUnderLoadTest.snapshot(one.node("n1"))));
-            Path backups = directory.resolve("backups");
-            for (String which : List.of("first", "second")) {
-                print(
-                        "%s backup: %.2f s",
-                        which, seconds(() -> run("backup", "create", backups, "--endpoints", one.endpoints())));
+            if (BACKUPS) {
+                backUp(one, directory.resolve("backups"));
             }
-            MoreFiles.deleteRecursively(backups);
             print(
-                    "clone of three nodes: %.2f s",
-                    seconds(() -> run("cluster", "clone", clone, "--endpoints", one.endpoints())));
+                    "clone of three nodes, with the start of the command: %.2f s",
+                    seconds(() -> System.out.print(
+                            Program.run("cluster", "clone", clone.toString(), "--endpoints", one.endpoints())
+                                    .expect(0)
+                                    .out())));
         }
         try (LocalCluster three = LocalCluster.open(clone, "384m");
                 Walnut walnut = started(three)) {
@@ -75,7 +81,26 @@ class LargeNodeBench {
         }
     }
 
-    private static void join(LocalCluster three, Walnut walnut, Path directory, double disk) throws Exception {
+    /** Lets nodes and commands start as those of an installation do, from the jars of the distribution and its AOT cache. */
+    private static void useInstallation() throws Exception {
+        Path home = Program.launcher().toRealPath().resolveSibling("..").normalize();
+        if (!Files.exists(home.resolve("lib/walnut.aot"))) {
+            run("aot-cache");
+        }
+        System.setProperty(QuickStart.HOME, home.toString());
+        System.setProperty("java.class.path", home + "/lib/*");
+    }
+
+    private static void backUp(LocalCluster cluster, Path backups) throws Exception {
+        for (String which : List.of("first", "second")) {
+            print(
+                    "%s backup: %.2f s",
+                    which, seconds(() -> run("backup", "create", backups, "--endpoints", cluster.endpoints())));
+        }
+        MoreFiles.deleteRecursively(backups);
+    }
+
+    private static void join(LocalCluster three, Walnut walnut, Path directory, Disk disk) throws Exception {
         NodeLayout node = BackupUnderLoadTest.layout(directory, "n4");
         var settings = LocalCluster.Settings.ofNodes(1)
                 .with("cluster.id", walnut.status().clusterId())
@@ -100,26 +125,37 @@ class LargeNodeBench {
             });
             double p99 = load.p99Millis();
             print(
-                    "fourth member votes after %.1f s: %.0f MiB/s, %.0f %% of the disk",
-                    seconds, MIB / seconds, 100 * MIB / seconds / disk);
+                    "fourth member votes after %.1f s: %.0f MiB/s, %.0f %% of writing, %.0f %% of copying",
+                    seconds, MIB / seconds, 100 * MIB / seconds / disk.writes, 100 * MIB / seconds / disk.copies);
             print("p99 of appends: %.1f ms before, %.1f ms meanwhile, %.1f times", baseline, p99, p99 / baseline);
             assertThat(walnut.status(node.endpoint()).snapshotIndex()).isPositive();
         }
     }
 
-    /** Writes a gibibyte in order, syncs it, and returns MiB/s. */
-    private static double diskSpeed(Path file) throws Exception {
-        byte[] bytes = new byte[1 << 20];
-        new Random(1).nextBytes(bytes);
-        try (FileChannel out = FileChannel.open(
-                file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE)) {
-            return 1024
-                    / seconds(() -> {
-                        while (out.position() < 1 << 30) {
-                            out.write(ByteBuffer.wrap(bytes));
-                        }
-                        out.force(true);
-                    });
+    /** In MiB/s. A new member on this machine reads from the disk that it writes to, as a copy does. */
+    private record Disk(double writes, double copies) {
+        /** Writes a gibibyte in order and syncs it. Then copies it from the disk, and syncs the copy. */
+        static Disk measure(Path directory) throws Exception {
+            byte[] bytes = new byte[1 << 20];
+            new Random(1).nextBytes(bytes);
+            Path file = directory.resolve("probe");
+            try (FileChannel out = FileChannel.open(file, CREATE_NEW, WRITE);
+                    FileChannel copy =
+                            FileChannel.open(directory.resolve("copy"), CREATE_NEW, WRITE, DELETE_ON_CLOSE)) {
+                double writing = seconds(() -> {
+                    while (out.position() < 1 << 30) {
+                        out.write(ByteBuffer.wrap(bytes));
+                    }
+                    out.force(true);
+                });
+                PastCache.forget(file);
+                double copying = seconds(() -> {
+                    Files.copy(file, Channels.newOutputStream(copy));
+                    copy.force(true);
+                });
+                Files.delete(file);
+                return new Disk(1024 / writing, 1024 / copying);
+            }
         }
     }
 
