@@ -39,7 +39,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     private final HandshakeQueue queue;
 
     // Owned by the channel's thread.
-    /** What HTTP/2 sends before it has read anything. */
+    /** What the port writes before the handshake has ended. */
     private final Queue<Write> held = new ArrayDeque<>();
     /** On the heap, so it needs no release. The valve bounds it. */
     private final ByteBuf received = Unpooled.buffer(0);

@@ -9,11 +9,11 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.door.Door;
 import io.walnut.node.door.PortThreads;
+import io.walnut.node.door.Visitor;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Guard;
@@ -49,6 +49,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     final int mostCalls;
     private final long mostBytes;
     private final Door door;
+    private final PortThreads lobby = new PortThreads("client-lobby", 1);
     private final PortThreads threads;
     /** By remote and local address, which is all that gRPC tells of a socket. */
     private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
@@ -73,7 +74,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
 
     NettyServerBuilder builder(InetSocketAddress address) {
         return NettyServerBuilder.forAddress(address)
-                .bossEventLoopGroup(threads.group())
+                .bossEventLoopGroup(lobby.group())
                 .workerEventLoopGroup(threads.group())
                 .channelFactory(this::listener)
                 .addTransportFilter(this)
@@ -94,37 +95,43 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
                 .keepAliveTime(30, TimeUnit.SECONDS);
     }
 
-    /** Returns a listening socket whose connections pass the door before gRPC gets them. */
+    /** Returns a listening socket whose connections pass the door and the lobby before gRPC gets them. */
     private ServerChannel listener() {
         ServerChannel listener = PortThreads.newListener();
         listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
             @Override
             public void channelRead(ChannelHandlerContext context, Object accepted) {
-                ((Channel) accepted).pipeline().addLast(new ChannelInitializer<>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                        enter(channel);
+                Channel channel = (Channel) accepted;
+                var _ = listener.eventLoop().register(channel).addListener(registered -> {
+                    if (registered.isSuccess()) {
+                        Visitor visitor = door.enter(channel);
+                        channel.pipeline().addLast(new Lobby(() -> {
+                            if (enter(channel, visitor)) {
+                                context.fireChannelRead(channel);
+                            }
+                        }));
                     }
                 });
-                context.fireChannelRead(accepted);
             }
         });
         return listener;
     }
 
-    private void enter(Channel channel) {
-        ClientConnection connection = new ClientConnection(door.enter(channel), channel, this);
+    private boolean enter(Channel channel, Visitor visitor) {
+        ClientConnection connection = new ClientConnection(visitor, channel, this);
         channel.pipeline().addFirst(connection);
         List<SocketAddress> ends = Arrays.asList(channel.remoteAddress(), channel.localAddress());
         if (connections.putIfAbsent(ends, connection) != null) {
             // The earlier one was reset, but may still hand calls to gRPC. They must not get the identity of this one.
-            throw new IllegalStateException("two connections have the addresses " + ends);
+            var _ = channel.close();
+            return false;
         }
         var _ = channel.closeFuture()
                 .addListener(_ -> channel.eventLoop().execute(() -> {
                     connections.remove(ends);
                     connection.weighSoon();
                 }));
+        return true;
     }
 
     @Override
@@ -174,6 +181,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     @Override
     public void close() {
         door.close();
+        lobby.close();
         threads.close();
     }
 }
