@@ -29,6 +29,9 @@ public final class RaftKeys {
     /** How many snapshots to keep. A snapshot that is being sent to a follower must survive when the next one is taken. */
     static final int SNAPSHOTS_KEPT = 2;
 
+    /** The longest time that a single node waits before it elects itself. */
+    private static final Duration ALONE = Duration.ofMillis(30);
+
     private RaftKeys() {}
 
     static RaftProperties of(RaftOptions options) {
@@ -64,9 +67,11 @@ public final class RaftKeys {
         // A range up to twice the minimum keeps two members from becoming candidates at the same time.
         RaftServerConfigKeys.Rpc.setTimeoutMin(keys, duration(min));
         RaftServerConfigKeys.Rpc.setTimeoutMax(keys, duration(min.multipliedBy(2)));
-        // When a cluster starts, there is no leader whose silence must be waited out.
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(keys, duration(min.dividedBy(3)));
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(keys, duration(min));
+        // When a cluster starts, there is no leader whose silence must be waited out. A single node has no rivals
+        // either.
+        Duration first = options.peers().size() == 1 && !options.seeds().joins() ? ALONE : min;
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(keys, duration(first.dividedBy(3)));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(keys, duration(first));
         // Longer than the worst stall of a sync, shorter than a client's timeout.
         RaftServerConfigKeys.Rpc.setRequestTimeout(keys, duration(Duration.ofSeconds(5)));
         // Must exceed the maximum election timeout.
