@@ -1,0 +1,205 @@
+# Alert rules for Prometheus. A cluster is one combination of the target labels "namespace" and "job"; either may be missing.
+groups:
+  - name: walnut.availability
+    rules:
+      - alert: WalnutNodeDown
+        expr: up == 0 and on (namespace, job, instance) last_over_time(walnut_build_info[1d])
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Prometheus cannot scrape a node.
+          description: Node {{ $labels.instance }} has not answered on its HTTP port for 2 minutes.
+          runbook_url: docs/RUNBOOKS.md#walnutnodedown
+      - alert: WalnutNoLeader
+        expr: max by (namespace, job) (walnut_has_leader) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The cluster has no leader.
+          description: No node of {{ $labels.job }} knows a leader. Appends fail.
+          runbook_url: docs/RUNBOOKS.md#walnutnoleader
+      - alert: WalnutNodeNotReady
+        expr: walnut_ready == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node is not ready.
+          description: Node {{ $labels.instance }} has not been ready for 5 minutes. Its /readyz says why.
+          runbook_url: docs/RUNBOOKS.md#walnutnodenotready
+      - alert: WalnutFrequentElections
+        expr: max by (namespace, job) (increase(walnut_leader_changes_total[15m])) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader changes often.
+          description: The leader of {{ $labels.job }} has changed more than 5 times in 15 minutes.
+          runbook_url: docs/RUNBOOKS.md#walnutfrequentelections
+      - alert: WalnutFollowerLag
+        expr: max by (namespace, job, member) (walnut_follower_lag_entries) > 1000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A follower stays behind the leader.
+          description: Member {{ $labels.member }} lacks {{ $value }} committed entries.
+          runbook_url: docs/RUNBOOKS.md#walnutfollowerlag
+      - alert: WalnutAppendsRefused
+        expr: sum by (namespace, job) (rate(walnut_append_refused_total[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The leader refuses appends.
+          description: The leader of {{ $labels.job }} keeps refusing appends because of overload or their deadlines.
+          runbook_url: docs/RUNBOOKS.md#walnutappendsrefused
+      - alert: WalnutCertificateExpiring
+        expr: walnut_tls_expiry_timestamp_seconds > 0 and walnut_tls_expiry_timestamp_seconds < time() + 7 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A certificate expires within a week.
+          description: The certificate of node {{ $labels.instance }} expires at {{ $value | humanizeTimestamp }}.
+          runbook_url: docs/RUNBOOKS.md#walnutcertificateexpiring
+  - name: walnut.performance
+    rules:
+      - alert: WalnutAppendLatencyHigh
+        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(walnut_append_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Appends are slow.
+          description: The 99th percentile of appends to {{ $labels.job }} is {{ $value | humanizeDuration }}.
+          runbook_url: docs/RUNBOOKS.md#walnutappendlatencyhigh
+      - alert: WalnutSyncLatencyHigh
+        expr: histogram_quantile(0.99, rate(walnut_wal_sync_duration_seconds_bucket[5m])) > 0.05
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node's disk is slow.
+          description: The 99th percentile of syncs on node {{ $labels.instance }} is {{ $value | humanizeDuration }}.
+          runbook_url: docs/RUNBOOKS.md#walnutsynclatencyhigh
+      - alert: WalnutBufferPoolMisses
+        expr: |
+          rate(walnut_wal_buffers_allocated_total[5m])
+            / (rate(walnut_wal_buffers_allocated_total[5m]) + rate(walnut_wal_buffers_reused_total[5m])) > 0.1
+          and rate(walnut_wal_buffers_allocated_total[5m]) > 1
+        for: 15m
+        labels:
+          severity: info
+        annotations:
+          summary: The WAL allocates many buffers.
+          description: On node {{ $labels.instance }}, {{ $value | humanizePercentage }} of the WAL's buffers do not come from its pool.
+          runbook_url: docs/RUNBOOKS.md#walnutbufferpoolmisses
+      - alert: WalnutLockContention
+        expr: |
+          rate(walnut_wal_contended_appends_total[5m]) / rate(walnut_wal_appended_batches_total[5m]) > 0.05
+          and rate(walnut_wal_contended_appends_total[5m]) > 1
+        for: 15m
+        labels:
+          severity: info
+        annotations:
+          summary: Appends wait for the WAL's lock.
+          description: On node {{ $labels.instance }}, {{ $value | humanizePercentage }} of appends wait for the WAL's lock.
+          runbook_url: docs/RUNBOOKS.md#walnutlockcontention
+  - name: walnut.storage
+    rules:
+      - alert: WalnutDiskSpaceLow
+        expr: walnut_disk_free_bytes / walnut_disk_size_bytes < 0.15
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node's disk is almost full.
+          description: Only {{ $value | humanizePercentage }} of the disk of node {{ $labels.instance }} is free.
+          runbook_url: docs/RUNBOOKS.md#walnutdiskspacelow
+      - alert: WalnutCorruptionFound
+        expr: |
+          increase(walnut_wal_corrupt_ranges_total[1h]) > 0
+          or delta(walnut_wal_repaired_entries[1h]) > 0
+          or walnut_wal_damaged_places > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has found damaged bytes in its log.
+          description: Node {{ $labels.instance }} has found damage within the last hour. Check its disk, even if the damage is repaired.
+          runbook_url: docs/RUNBOOKS.md#walnutcorruptionfound
+  # Every node reports the alarms of all members.
+  - name: walnut.alarms
+    rules:
+      - alert: WalnutAlarmNoSpace
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="no-space"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: A member's disk is full.
+          description: Member {{ $labels.member }} has no room for the next segment. Add room, or trim or remove logs.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmnospace
+      - alert: WalnutAlarmDamage
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="damage"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: A member's log has damage that is not repaired.
+          description: Member {{ $labels.member }} has damaged bytes in its log. Keep the other members running, and check the disk.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmdamage
+      - alert: WalnutAlarmLostRecords
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lost-records"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Records are lost.
+          description: Member {{ $labels.member }} lacks records of which no member has a good copy. Restore a backup, or accept the loss.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmlostrecords
+      - alert: WalnutAlarmSlowDisk
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="slow-disk"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member's disk hangs or is much slower than the others.
+          description: Member {{ $labels.member }} has a slow disk. Check the device.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmslowdisk
+      - alert: WalnutAlarmClock
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="clock"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member's clock is wrong.
+          description: Member {{ $labels.member }} has a clock that differs from the others by more than 5 s. Check time synchronisation.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmclock
+      - alert: WalnutAlarmLagging
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lagging"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member is more than 10 s behind.
+          description: Member {{ $labels.member }} is behind the leader. Run 'walnut explain why-lagging'.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmlagging
+      - alert: WalnutAlarmUnreachable
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="unreachable"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A member does not answer the leader.
+          description: Member {{ $labels.member }} does not answer. Start it, or check the network to its peer port.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmunreachable
+      - alert: WalnutAlarmSecurity
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="security"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member's access file or certificates need attention.
+          description: Member {{ $labels.member }} has a different access file, or cannot reload it or its certificates. See its log.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmsecurity
