@@ -104,6 +104,7 @@ final class AppendPipeline implements AppendCall.Listener {
             if (!takes(batch.bytes())) {
                 return false;
             }
+            batch.trace(cluster.tracer(), log, true);
             session.add(batch);
             return true;
         } finally {

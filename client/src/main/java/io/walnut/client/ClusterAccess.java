@@ -1,6 +1,7 @@
 package io.walnut.client;
 
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Everything that the calls of one client share to reach the cluster.
@@ -9,7 +10,12 @@ import java.time.Duration;
  * @param attemptTimeout how long to wait for the answer of one node before asking again
  */
 record ClusterAccess(
-        Transport transport, Router router, LeaderSearch search, Duration deadline, Duration attemptTimeout) {
+        Transport transport,
+        Router router,
+        LeaderSearch search,
+        Duration deadline,
+        Duration attemptTimeout,
+        @Nullable AppendTracer tracer) {
     private static final Duration LONGEST_ATTEMPT = Duration.ofSeconds(5);
     private static final Duration SHORTEST_ATTEMPT = Duration.ofSeconds(1);
 
@@ -19,6 +25,14 @@ record ClusterAccess(
      */
     ClusterAccess(Transport transport, Router router, Duration deadline) {
         this(transport, router, new LeaderSearch(transport, router), deadline, attemptTimeout(deadline));
+    }
+
+    ClusterAccess(Transport transport, Router router, LeaderSearch search, Duration deadline, Duration attemptTimeout) {
+        this(transport, router, search, deadline, attemptTimeout, null);
+    }
+
+    ClusterAccess withTracer(@Nullable AppendTracer newTracer) {
+        return new ClusterAccess(transport, router, search, deadline, attemptTimeout, newTracer);
     }
 
     private static Duration attemptTimeout(Duration deadline) {

@@ -46,6 +46,17 @@ final class OpenPipelines {
     PendingBatch append(String log, EncodedBatch records, AppendCondition condition) {
         PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
         batch.resolver = Attempts.resolver(cluster, log, batch.left);
+        batch.trace(cluster.tracer(), log, false);
+        try {
+            submit(log, batch);
+            return batch;
+        } catch (RuntimeException e) {
+            batch.future.completeExceptionally(e); // ends its span
+            throw e;
+        }
+    }
+
+    private void submit(String log, PendingBatch batch) {
         while (true) {
             cluster.transport().checkOpen();
             AppendPipeline pipeline = shared.computeIfAbsent(
@@ -53,7 +64,7 @@ final class OpenPipelines {
                     name -> open(
                             name, AppenderOptions.defaults(), AfterFailure.CONTINUE, new PendingBatches(nextShared)));
             if (pipeline.submit(batch)) {
-                return batch;
+                return;
             }
             // It has just been closed because it was idle; the next round opens another one.
             shared.remove(log, pipeline);

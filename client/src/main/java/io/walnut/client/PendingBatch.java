@@ -2,13 +2,18 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ProducerStamp;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A batch that a pipeline has taken and whose outcome is still open. Guarded by the pipeline's lock. */
 final class PendingBatch {
+    private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
+
     final EncodedBatch batch;
     final AppendCondition condition;
     final Deadline deadline;
@@ -20,6 +25,9 @@ final class PendingBatch {
     /** Goes with the failure of a single append; null for the batch of an appender. */
     @Nullable
     BooleanSupplier resolver;
+
+    /** The trace context that goes with each attempt; empty for none. Set before a pipeline takes the batch. */
+    String traceparent = "";
 
     /** The number of records that this producer has sent before this batch in the current epoch. */
     long sequence;
@@ -41,6 +49,18 @@ final class PendingBatch {
         this.condition = condition;
         this.deadline = deadline;
         AppendEvents.record(future);
+    }
+
+    /** Reports this batch to the tracer, if there is one. A tracer that throws does not fail the append. */
+    void trace(@Nullable AppendTracer tracer, String log, boolean gathered) {
+        if (tracer != null) {
+            try {
+                traceparent = Objects.requireNonNull(
+                        tracer.begin(log, batch.getCount(), gathered, future.minimalCompletionStage()));
+            } catch (RuntimeException e) {
+                LOG.debug("log={}: the tracer has failed", log, e);
+            }
+        }
     }
 
     int bytes() {

@@ -119,6 +119,7 @@ final class ProducerSession {
             open.send(batch.condition
                     .request(log, batch.batch)
                     .setProducer(pending.stamp(batch))
+                    .setTraceparent(batch.traceparent)
                     .build());
         }
     }

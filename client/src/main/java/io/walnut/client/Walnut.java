@@ -82,6 +82,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         private Duration deadline = DEFAULT_DEADLINE;
         private @Nullable Tls tls;
         private @Nullable Supplier<AccessToken> token;
+        private @Nullable AppendTracer tracer;
         private Supplier<Transport> transport =
                 () -> Transport.overTcp(new Dialer(tls, token == null ? null : token.get()));
         private final List<ClientInterceptor> interceptors = new ArrayList<>();
@@ -146,6 +147,12 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return this;
         }
 
+        /** Traces appends, which an interceptor cannot do because they share long-lived calls. See {@link OpenTelemetryTracer}. */
+        public Builder tracer(AppendTracer appends) {
+            tracer = Objects.requireNonNull(appends, "appends");
+            return this;
+        }
+
         /**
          * Sets the name under which quotas count this client. By default, each connection counts by itself.
          *
@@ -171,7 +178,9 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         }
 
         private Walnut build(Transport over, Runnable onClose) {
-            return new Walnut(new ClusterAccess(over.through(interceptors), new Router(endpoints), deadline), onClose);
+            return new Walnut(
+                    new ClusterAccess(over.through(interceptors), new Router(endpoints), deadline).withTracer(tracer),
+                    onClose);
         }
 
         /** Creates a client of a node in this process, as {@code EmbeddedWalnut} does. Each {@link Walnut#close} runs {@code onClose}. */
