@@ -1,41 +1,119 @@
 package io.walnut.node;
 
 import io.walnut.node.http.Health;
+import io.walnut.node.metrics.Metric;
+import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.metrics.NodeMetrics.Sample;
+import io.walnut.node.raft.GroupFigures;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftStatus;
 import io.walnut.node.raft.health.Alarm;
+import io.walnut.node.raft.members.Member;
 import io.walnut.node.rpc.GroupLogs;
+import java.util.List;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
-/** The gauges that read the state of a running node. */
+/** The metrics that read the state of a running node. */
 final class NodeGauges {
     private NodeGauges() {}
 
     static void register(NodeMetrics metrics, RaftGroupNode group, GroupLogs logs, Supplier<Health> health) {
+        GroupFigures figures = new GroupFigures(group);
+        metrics.gauge(Metric.WALNUT_READY, () -> health.get().ready() ? 1 : 0);
+        metrics.gauge(
+                Metric.WALNUT_PAUSED_SECONDS, () -> group.alarms().pauses().millis() / 1e3);
+        metrics.gauge(Metric.WALNUT_APPEND_IN_FLIGHT_BYTES, () -> logs.batcher().inFlightBytes());
+        metrics.gauge(Metric.WALNUT_LOGS, () -> group.logs().size());
+        raft(metrics, group, figures);
+        members(metrics, group, figures);
+        alarms(metrics, group);
+        storage(metrics, group, figures);
+    }
+
+    private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {
+        metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> group.leader().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_IS_LEADER, () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_RAFT_TERM, () -> group.status().term());
+        metrics.gauge(Metric.WALNUT_RAFT_COMMIT_INDEX, () -> group.status().commitIndex());
+        metrics.gauge(Metric.WALNUT_RAFT_APPLIED_INDEX, group::appliedIndex);
+        figures.onNewLeader((term, leader) -> {
+            metrics.leaderChanges.inc();
+            NodeEvents.leaderChanged(term, leader);
+        });
+    }
+
+    private static void members(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {
+        metrics.series(
+                Metric.WALNUT_MEMBER_INFO,
+                () -> List.of(Sample.of(1, group.status().nodeId())));
+        metrics.series(Metric.WALNUT_MEMBERS, () -> {
+            List<Member> members = group.members();
+            long voters = members.stream().filter(Member::votes).count();
+            return List.of(Sample.of(voters, "voter"), Sample.of(members.size() - voters, "learner"));
+        });
+        metrics.series(
+                Metric.WALNUT_FOLLOWER_LAG_ENTRIES,
+                () -> figures.followers().stream()
+                        .map(follower -> Sample.of(follower.lagEntries(), follower.id()))
+                        .toList());
+        metrics.series(
+                Metric.WALNUT_FOLLOWER_ANSWERING,
+                () -> figures.followers().stream()
+                        .map(follower -> Sample.of(follower.answers() ? 1 : 0, follower.id()))
+                        .toList());
+    }
+
+    private static void alarms(NodeMetrics metrics, RaftGroupNode group) {
         for (Alarm.Kind kind : Alarm.Kind.values()) {
             metrics.gauge(
-                    "walnut_alarms_" + kind.toString().replace('-', '_'),
+                    Metric.valueOf("WALNUT_ALARMS_" + kind.name()),
                     () -> group.alarms().board().active().stream()
                             .filter(alarm -> alarm.kind() == kind)
                             .count());
         }
-        metrics.gauge("walnut_paused_seconds", () -> group.alarms().pauses().millis() / 1e3);
-        metrics.gauge("walnut_has_leader", () -> group.leader().isPresent() ? 1 : 0);
-        metrics.gauge("walnut_is_leader", () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
-        metrics.gauge("walnut_raft_term", () -> group.status().term());
-        metrics.gauge("walnut_raft_commit_index", () -> group.status().commitIndex());
-        metrics.gauge("walnut_raft_applied_index", group::appliedIndex);
-        metrics.gauge("walnut_raft_snapshot_index", () -> group.status().snapshotIndex());
-        metrics.gauge("walnut_append_in_flight_bytes", () -> logs.batcher().inFlightBytes());
-        metrics.gauge("walnut_ready", () -> health.get().ready() ? 1 : 0);
-        metrics.gauge("walnut_disk_free_bytes", group::freeDiskBytes);
-        metrics.gauge("walnut_storage_full", () -> group.storageFull().isPresent() ? 1 : 0);
-        metrics.gauge("walnut_storage_slow", () -> group.slowDisk().isPresent() ? 1 : 0);
-        metrics.gauge("walnut_wal_damaged_places", group::damagedPlaces);
-        metrics.gauge("walnut_wal_lost_ranges", group::lostRanges);
+        metrics.series(Metric.WALNUT_ALARM_ACTIVE, () -> {
+            List<Alarm> active = group.alarms().board().active();
+            return Stream.concat(
+                            group.members().stream().map(Member::id),
+                            active.stream().map(Alarm::node))
+                    .distinct()
+                    .flatMap(member -> Stream.of(Alarm.Kind.values())
+                            .map(kind -> Sample.of(
+                                    active.stream().anyMatch(alarm -> alarm.is(member, kind)) ? 1 : 0,
+                                    kind.toString(),
+                                    member)))
+                    .toList();
+        });
+    }
+
+    private static void storage(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {
+        metrics.series(
+                Metric.WALNUT_DISK_SIZE_BYTES,
+                () -> figures.diskBytes().stream().map(Sample::of).toList());
+        metrics.gauge(Metric.WALNUT_DISK_FREE_BYTES, group::freeDiskBytes);
+        metrics.gauge(Metric.WALNUT_STORAGE_FULL, () -> group.storageFull().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_STORAGE_SLOW, () -> group.slowDisk().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_WAL_DAMAGED_PLACES, group::damagedPlaces);
+        metrics.gauge(Metric.WALNUT_WAL_LOST_RANGES, group::lostRanges);
         metrics.gauge(
-                "walnut_wal_repaired_entries", () -> group.storage().progress().repairedEntries());
-        metrics.gauge("walnut_logs", () -> group.logs().size());
+                Metric.WALNUT_WAL_REPAIRED_ENTRIES,
+                () -> group.storage().progress().repairedEntries());
+        metrics.gauge(Metric.WALNUT_RAFT_SNAPSHOT_INDEX, () -> group.status().snapshotIndex());
+        metrics.series(
+                Metric.WALNUT_SNAPSHOT_SIZE_BYTES,
+                () -> figures.snapshot().stream()
+                        .map(snapshot -> Sample.of(snapshot.bytes()))
+                        .toList());
+        metrics.series(
+                Metric.WALNUT_SNAPSHOT_AGE_SECONDS,
+                () -> figures.snapshot().stream()
+                        .map(snapshot -> Sample.of(Math.max(
+                                        0,
+                                        System.currentTimeMillis()
+                                                - snapshot.written().toEpochMilli())
+                                / 1e3))
+                        .toList());
     }
 }

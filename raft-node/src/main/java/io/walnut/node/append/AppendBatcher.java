@@ -3,6 +3,7 @@ package io.walnut.node.append;
 import io.walnut.node.append.AppendRefusedException.Reason;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.metrics.TracedAppend;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -213,7 +215,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
         metrics.entryBatches.update(entry.batches().size());
         metrics.entryBytes.update(entry.bytes());
         AppendTrace trace = AppendTrace.begin(
-                entry.batches().getFirst().arrivedNanos, entry.batches().size(), entry.bytes());
+                entry.batches().getFirst().arrivedNanos, entry.batches().size(), entry.bytes(), traced(entry));
         CompletableFuture<List<R>> applied;
         try {
             applied = log.append(
@@ -230,6 +232,15 @@ public final class AppendBatcher<R> implements AutoCloseable {
                 trace.answered();
             }
         });
+    }
+
+    private List<TracedAppend> traced(Entry<R> entry) {
+        return metrics.tracing.isOn()
+                ? entry.batches().stream()
+                        .map(pending -> pending.traced)
+                        .filter(Objects::nonNull)
+                        .toList()
+                : List.of();
     }
 
     private void end(Entry<R> entry, @Nullable List<R> results, @Nullable Throwable failure) {

@@ -1,13 +1,16 @@
 package io.walnut.node.append;
 
+import io.walnut.node.metrics.TracedAppend;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** A batch that has arrived and has not been answered yet. */
 final class PendingAppend<R> {
     final AppendItem batch;
     final long arrivedNanos = System.nanoTime();
+    final @Nullable TracedAppend traced = TracedAppend.current();
     final long deadlineNanos;
     final Runnable admitted;
     final CompletableFuture<R> answer = new CompletableFuture<>();

@@ -34,7 +34,8 @@ public record NodeConfig(
         Snapshot snapshot,
         Duration electionTimeout,
         ClientQuota quota,
-        SecurityConfig security) {
+        SecurityConfig security,
+        TracingConfig tracing) {
 
     /** When a node with an empty directory only waits for an existing cluster, and does not help to found one. */
     public enum Join {
@@ -129,7 +130,8 @@ public record NodeConfig(
                 new Snapshot(get(values, Settings.SNAPSHOT_BYTES), get(values, Settings.SNAPSHOT_EVERY)),
                 get(values, Settings.ELECTION_TIMEOUT),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
-                SecurityConfig.of(values));
+                SecurityConfig.of(values),
+                TracingConfig.of(values));
         config.checkConsistency();
         return config;
     }

@@ -1,5 +1,6 @@
 package io.walnut.node.config;
 
+import java.net.URI;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -124,6 +125,22 @@ final class Settings {
             Settings::pathOrNone,
             "log of changes and refusals; auto is audit.log in the data directory with TLS, and none without");
 
+    static final Setting<Optional<URI>> TRACING_ENDPOINT = new Setting<>(
+            "tracing.endpoint",
+            "none",
+            TracingConfig::endpoint,
+            "URL of a receiver of OTLP over HTTP, such as http://localhost:4318; turns on tracing");
+    static final Setting<Integer> TRACING_SAMPLE_RATE = new Setting<>(
+            "tracing.sample-rate",
+            "10",
+            integer(0, 1_000_000),
+            "appends per second that the leader traces among those without a trace context");
+    static final Setting<Integer> TRACING_MAX_RATE = new Setting<>(
+            "tracing.max-rate",
+            "1000",
+            integer(1, 1_000_000),
+            "most appends per second that the leader traces at the request of clients");
+
     /** Keys that the first release did not know. A configuration with one of them was not written for it. */
     static final List<Setting<?>> ADDED_LATER = List.of(
             JOIN,
@@ -138,7 +155,10 @@ final class Settings {
             TLS_KEY,
             ALLOW_PLAINTEXT,
             ACCESS_FILE,
-            AUDIT_FILE);
+            AUDIT_FILE,
+            TRACING_ENDPOINT,
+            TRACING_SAMPLE_RATE,
+            TRACING_MAX_RATE);
 
     static final List<Setting<?>> ALL = List.of(
             NODE_ID,
@@ -171,6 +191,9 @@ final class Settings {
             ALLOW_PLAINTEXT,
             ACCESS_FILE,
             AUDIT_FILE,
+            TRACING_ENDPOINT,
+            TRACING_SAMPLE_RATE,
+            TRACING_MAX_RATE,
             VERSION);
 
     /** Variables that are not settings of a node. The launchers, the client, logging, tests and the Compose file use them. */

@@ -9,35 +9,19 @@ import io.prometheus.metrics.exporter.common.PrometheusHttpExchange;
 import io.prometheus.metrics.exporter.common.PrometheusHttpRequest;
 import io.prometheus.metrics.exporter.common.PrometheusHttpResponse;
 import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
-import io.prometheus.metrics.instrumentation.dropwizard.DropwizardExports;
-import io.prometheus.metrics.model.registry.PrometheusRegistry;
-import io.prometheus.metrics.model.snapshots.InfoSnapshot;
-import io.prometheus.metrics.model.snapshots.Labels;
+import io.walnut.node.metrics.Exposition;
 import io.walnut.node.metrics.NodeMetrics;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Collections;
 import java.util.Enumeration;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /** One request for the metrics. Prometheus's library chooses the format and the compression. */
 record Scrape(HttpRequest request, FullHttpResponse response)
         implements PrometheusHttpExchange, PrometheusHttpRequest, PrometheusHttpResponse {
     static PrometheusScrapeHandler handler(NodeMetrics metrics, Map<String, String> build) {
-        PrometheusRegistry registry = new PrometheusRegistry();
-        registry.register(new DropwizardExports(metrics.registry()));
-        InfoSnapshot info = InfoSnapshot.builder()
-                .name("walnut_build")
-                .help("The versions that this node runs on.")
-                .dataPoint(InfoSnapshot.InfoDataPointSnapshot.builder()
-                        .labels(Labels.of(build.entrySet().stream()
-                                .flatMap(entry -> Stream.of(entry.getKey(), entry.getValue()))
-                                .toArray(String[]::new)))
-                        .build())
-                .build();
-        registry.register(() -> info);
-        return new PrometheusScrapeHandler(registry);
+        return new PrometheusScrapeHandler(Exposition.of(metrics, build));
     }
 
     @Override

@@ -1,6 +1,8 @@
 package io.walnut.node.metrics;
 
+import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import jdk.jfr.Category;
 import jdk.jfr.Description;
@@ -13,7 +15,10 @@ import jdk.jfr.StackTrace;
 import jdk.jfr.Timespan;
 import org.jspecify.annotations.Nullable;
 
-/** Records where one entry spends its time at the leader, as the JFR event {@code walnut.Append}. Thread-safe. */
+/**
+ * Records where one entry spends its time at the leader, for the JFR event {@code walnut.Append} and for the spans of its traced
+ * batches. Thread-safe.
+ */
 public final class AppendTrace {
     /** What has happened to the entry. */
     public enum Step {
@@ -26,26 +31,50 @@ public final class AppendTrace {
 
     private final AppendEvent event = new AppendEvent();
     private final long arrivedNanos;
+    private final List<TracedAppend> traced;
     /** For each step, the time from the arrival until it first happened. */
     private final Map<Step, Long> after = new ConcurrentHashMap<>();
 
-    private AppendTrace(long arrivedNanos, int batches, long bytes) {
+    private AppendTrace(long arrivedNanos, int batches, long bytes, List<TracedAppend> traced) {
         this.arrivedNanos = arrivedNanos;
+        this.traced = traced;
         event.batches = batches;
         event.bytes = bytes;
         event.begin();
     }
 
-    /** Returns null unless the event is being recorded. */
-    public static @Nullable AppendTrace begin(long arrivedNanos, int batches, long bytes) {
-        return FlightRecorder.isInitialized() && new AppendEvent().isEnabled()
-                ? new AppendTrace(arrivedNanos, batches, bytes)
-                : null;
+    /** Returns null unless the event is being recorded, or a batch of the entry is traced. */
+    public static @Nullable AppendTrace begin(long arrivedNanos, int batches, long bytes, List<TracedAppend> traced) {
+        if (traced.isEmpty() && !(FlightRecorder.isInitialized() && new AppendEvent().isEnabled())) {
+            return null;
+        }
+        AppendTrace trace = new AppendTrace(arrivedNanos, batches, bytes, traced);
+        traced.forEach(batch -> batch.joined(trace));
+        return trace;
     }
 
     void logged(long index) {
         event.token = index;
         reached(Step.LOG);
+    }
+
+    /** Known once the entry has reached {@link Step#LOG}. */
+    long index() {
+        return event.token;
+    }
+
+    int batches() {
+        return event.batches;
+    }
+
+    List<TracedAppend> traced() {
+        return traced;
+    }
+
+    /** Returns when the entry reached a step, as a value of {@link System#nanoTime}. */
+    OptionalLong nanosAt(Step step) {
+        Long elapsed = after.get(step);
+        return elapsed == null ? OptionalLong.empty() : OptionalLong.of(arrivedNanos + elapsed);
     }
 
     public void reached(Step step) {

@@ -5,50 +5,70 @@ import com.codahale.metrics.Gauge;
 import com.codahale.metrics.Histogram;
 import com.codahale.metrics.MetricRegistry;
 import com.codahale.metrics.Timer;
+import io.walnut.wal.WalObserver;
 import io.walnut.wal.metrics.WalMetrics;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
-/** The metrics of a node. Exported names use the words of the glossary and end with the base unit. Thread-safe. */
+/** The values of a node's metrics. {@link Metric} says what each one means. Thread-safe. */
 public final class NodeMetrics {
     private final MetricRegistry registry = new MetricRegistry();
 
-    /** Time from the arrival of an append to its response. */
-    public final Timer append = registry.timer("walnut_append_seconds");
+    // Dropwizard has neither buckets nor labels.
+    final Map<Metric, DurationHistogram> histograms = new ConcurrentHashMap<>();
+    final Map<Metric, Supplier<List<Sample>>> series = new ConcurrentHashMap<>();
 
-    /** Time from passing an entry with appends to Raft until this node has applied it. */
-    public final Timer entry = registry.timer("walnut_append_entry_seconds");
+    public final DurationHistogram appendDuration = histogram(Metric.WALNUT_APPEND_DURATION_SECONDS);
 
-    public final Counter appendedBytes = registry.counter("walnut_append_bytes");
-    public final Counter appendedRecords = registry.counter("walnut_append_records");
-    public final Counter appendErrors = registry.counter("walnut_append_errors");
+    /** Also feeds {@link #appendDuration}. */
+    public final Timer append = timer(Metric.WALNUT_APPEND_SECONDS, appendDuration);
 
-    /** Appends that the batcher refused because of overload or their deadline. */
-    public final Counter appendsRefused = registry.counter("walnut_append_refused");
+    public final Timer entry =
+            timer(Metric.WALNUT_APPEND_ENTRY_SECONDS, histogram(Metric.WALNUT_APPEND_ENTRY_DURATION_SECONDS));
 
-    /** Batches per Raft entry of appends. */
-    public final Histogram entryBatches = registry.histogram("walnut_append_entry_batches");
-
-    public final Histogram entryBytes = registry.histogram("walnut_append_entry_bytes");
-
-    public final Counter readBytes = registry.counter("walnut_read_bytes");
-    public final Counter readRecords = registry.counter("walnut_read_records");
-
-    /** Requests, and messages of reads, that waited because of a quota. */
-    public final Counter quotaDelayed = registry.counter("walnut_quota_delayed");
-
-    public final Counter quotaRefused = registry.counter("walnut_quota_refused");
-
-    /** Calls and connections that were refused for their credentials, their rights or a limit of the port. */
-    public final Counter refusals = registry.counter("walnut_access_refused");
-
-    public final Counter auditDropped = registry.counter("walnut_audit_dropped");
+    public final Counter appendedBytes = counter(Metric.WALNUT_APPEND_BYTES_TOTAL);
+    public final Counter appendedRecords = counter(Metric.WALNUT_APPEND_RECORDS_TOTAL);
+    public final Counter appendErrors = counter(Metric.WALNUT_APPEND_ERRORS_TOTAL);
+    public final Counter appendsRefused = counter(Metric.WALNUT_APPEND_REFUSED_TOTAL);
+    public final Histogram entryBatches = registry.histogram(Metric.WALNUT_APPEND_ENTRY_BATCHES.baseName());
+    public final Histogram entryBytes = registry.histogram(Metric.WALNUT_APPEND_ENTRY_BYTES.baseName());
+    public final Counter readBytes = counter(Metric.WALNUT_READ_BYTES_TOTAL);
+    public final Counter readRecords = counter(Metric.WALNUT_READ_RECORDS_TOTAL);
+    public final Counter quotaDelayed = counter(Metric.WALNUT_QUOTA_DELAYED_TOTAL);
+    public final Counter quotaRefused = counter(Metric.WALNUT_QUOTA_REFUSED_TOTAL);
+    public final Counter refusals = counter(Metric.WALNUT_ACCESS_REFUSED_TOTAL);
+    public final Counter auditDropped = counter(Metric.WALNUT_AUDIT_DROPPED_TOTAL);
+    public final Counter leaderChanges = counter(Metric.WALNUT_LEADER_CHANGES_TOTAL);
 
     /** Number of open tail calls. */
     public final LongAdder tails = new LongAdder();
 
+    public final Tracing tracing;
+
+    /**
+     * The value of one series of a gauge.
+     *
+     * @param labels the values of {@link Metric#labels}, in their order
+     */
+    public record Sample(double value, List<String> labels) {
+        public static Sample of(Number value, String... labels) {
+            return new Sample(value.doubleValue(), List.of(labels));
+        }
+    }
+
+    /** Creates metrics without tracing. */
     public NodeMetrics() {
-        gauge("walnut_tails_open", tails::sum);
+        this(Tracing.OFF);
+    }
+
+    /** The caller still owns {@code tracing}. */
+    public NodeMetrics(Tracing tracing) {
+        this.tracing = tracing;
+        gauge(Metric.WALNUT_TAILS_OPEN, tails::sum);
     }
 
     /** Registers a gauge, whose value is computed each time the metrics are read. */
@@ -56,12 +76,40 @@ public final class NodeMetrics {
         registry.register(name, (Gauge<Number>) value::get);
     }
 
-    /** Registers the metrics of the node's WAL, and returns what updates them. */
-    public WalMetrics walObserver() {
-        return new WalMetrics(registry, "walnut_wal");
+    public void gauge(Metric metric, Supplier<? extends Number> value) {
+        gauge(metric.toString(), value);
     }
 
+    /** Registers a gauge with any number of series. */
+    public void series(Metric metric, Supplier<List<Sample>> samples) {
+        series.put(metric, samples);
+    }
+
+    /** Registers the metrics of the node's WAL, and returns what updates them. */
+    public WalObserver walObserver() {
+        return new WalDurations(new WalMetrics(registry, "walnut_wal"), this);
+    }
+
+    /** Has all metrics except for the histograms with buckets and those of {@link #series}. */
     public MetricRegistry registry() {
         return registry;
+    }
+
+    DurationHistogram histogram(Metric metric) {
+        return histograms.computeIfAbsent(metric, _ -> new DurationHistogram());
+    }
+
+    private Counter counter(Metric metric) {
+        return registry.counter(metric.baseName());
+    }
+
+    private Timer timer(Metric summary, DurationHistogram histogram) {
+        return registry.timer(summary.baseName(), () -> new Timer() {
+            @Override
+            public void update(long duration, TimeUnit unit) {
+                super.update(duration, unit);
+                histogram.record(unit.toNanos(duration));
+            }
+        });
     }
 }

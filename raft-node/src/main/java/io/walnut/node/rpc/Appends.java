@@ -3,9 +3,11 @@ package io.walnut.node.rpc;
 import com.codahale.metrics.Timer;
 import com.google.protobuf.ByteString;
 import io.grpc.Deadline;
+import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.logs.BatchCompression;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.metrics.TracedAppend;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.wal.logs.Command;
@@ -15,6 +17,7 @@ import io.walnut.wal.logs.LogPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -74,6 +77,7 @@ final class Appends {
     private CompletableFuture<AppendResponse> append(
             AppendRequest request, Quotas.@Nullable Use known, @Nullable Deadline callDeadline, Runnable admitted) {
         Timer.Context timer = metrics.append.time();
+        TracedAppend traced = metrics.tracing.begin(request.getTraceparent());
         Once once = new Once(admitted);
         CompletableFuture<AppendResponse> answer;
         try {
@@ -83,7 +87,16 @@ final class Appends {
             AppendItem item = known != null
                     ? item(request, known.log(), known.policy())
                     : admit(List.of(request)).getFirst();
-            answer = logs.append(item, deadlineNanos(callDeadline), once);
+            long deadlineNanos = deadlineNanos(callDeadline);
+            if (traced == null) {
+                answer = logs.append(item, deadlineNanos, once);
+            } else {
+                traced.checked(
+                        logOf(request),
+                        request.getBatch().getCount(),
+                        request.getBatch().getRecords().size());
+                answer = traced.asCurrent(() -> logs.append(item, deadlineNanos, once));
+            }
         } catch (RequestException | ExecutionException | RuntimeException | Error e) {
             answer = CompletableFuture.failedFuture(e);
         }
@@ -95,7 +108,23 @@ final class Appends {
                 metrics.appendErrors.inc();
             }
             once.run();
+            if (traced != null) {
+                traced.end(failure == null ? null : errorType(failure));
+            }
         });
+    }
+
+    /** Not the message, which may quote the request. */
+    private static String errorType(Throwable failure) {
+        Throwable cause = failure.getCause();
+        if (cause != null && (failure instanceof CompletionException || failure instanceof ExecutionException)) {
+            return errorType(cause);
+        }
+        return switch (failure) {
+            case RequestException request -> request.detail().getCode().name().replace("ERROR_CODE_", "");
+            case AppendRefusedException refused -> refused.reason().name();
+            default -> failure.getClass().getSimpleName();
+        };
     }
 
     /**

@@ -85,6 +85,9 @@ public final class WalMetrics implements WalObserver {
         gauge(wal, "start_lsn", WalStats::startLsn);
         gauge(wal, "durable_lsn", WalStats::durableLsn);
         gauge(wal, "end_lsn", WalStats::endLsn);
+        counter(wal, "contended_appends", WalStats::contendedAppends);
+        counter(wal, "buffers_reused", WalStats::buffersReused);
+        counter(wal, "buffers_allocated", WalStats::buffersMade);
         gauge(wal, "lock_contention_ratio", stats -> ratio(stats.contendedAppends(), stats.batchesAppended()));
         gauge(
                 wal,

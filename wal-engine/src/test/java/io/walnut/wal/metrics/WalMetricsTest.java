@@ -50,6 +50,9 @@ class WalMetricsTest {
                     .isGreaterThan(4);
             assertThat(gauge("wal_durable_lsn")).isEqualTo(40);
             assertThat(gauge("wal_buffer_pool_hit_ratio")).isGreaterThan(0.9);
+            assertThat(registry.counter("wal_buffers_allocated").getCount())
+                    .isPositive()
+                    .isLessThan(registry.counter("wal_buffers_reused").getCount());
             assertThat(gauge("wal_lock_contention_ratio")).isBetween(0.0, 1.0);
             assertThat(gauge("wal_recovery_seconds")).isPositive();
             wal.roll();

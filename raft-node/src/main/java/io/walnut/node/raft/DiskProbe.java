@@ -1,0 +1,47 @@
+package io.walnut.node.raft;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Reads a value from the disk for callers that must answer even while the disk hangs. Uses at most one thread. Thread-safe. */
+final class DiskProbe<T> {
+    private static final Logger LOG = LoggerFactory.getLogger(DiskProbe.class);
+    private static final Duration PATIENCE = Duration.ofMillis(250);
+
+    @FunctionalInterface
+    interface Read<T> {
+        /** Returns null if there is no value. */
+        @Nullable
+        T get() throws IOException;
+    }
+
+    private final Read<T> read;
+    private volatile @Nullable T value;
+    private @Nullable Thread reading; // guarded by this
+
+    DiskProbe(Read<T> read) {
+        this.read = read;
+    }
+
+    /** Returns the current value, or the previous one if the disk fails or does not answer in time. */
+    synchronized Optional<T> latest() {
+        if (reading == null || !reading.isAlive()) {
+            reading = Thread.ofPlatform().daemon().name("disk-probe").start(this::refresh);
+            Uninterruptibles.joinUninterruptibly(reading, PATIENCE);
+        }
+        return Optional.ofNullable(value);
+    }
+
+    private void refresh() {
+        try {
+            value = read.get();
+        } catch (IOException | RuntimeException e) { // a newer snapshot may have replaced the files
+            LOG.debug("cannot read a figure from the disk", e);
+        }
+    }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.metrics;
+
+import org.jspecify.annotations.NullMarked;
