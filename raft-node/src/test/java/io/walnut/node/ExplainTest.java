@@ -33,7 +33,7 @@ class ExplainTest {
                     () -> view(walnut, members).answers().values().stream()
                             .allMatch(member -> member.disk().isPresent()));
             assertThat(Questions.disk(view(walnut, members)).reasons().toString())
-                    .contains("n1 has 16.0 MiB in segments", "log 'older' keeps the oldest");
+                    .contains("n1 has 16.0 MiB in segments", "log 'older' keeps the oldest", "the cleaner shrinks");
             walnut.trim("older", 1);
             assertThat(Questions.disk(view(walnut, members)).reasons().getLast())
                     .contains("log 'newer' keeps the oldest");

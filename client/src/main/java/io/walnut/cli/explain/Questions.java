@@ -167,12 +167,13 @@ public final class Questions {
                 .max(Comparator.comparingLong(ClusterStatus::appliedIndex))
                 .flatMap(ClusterStatus::disk)
                 .map(ClusterStatus.Disk::oldestLog)
-                .ifPresent(log -> reasons.add(
-                        log.isEmpty()
-                                ? "no log has records"
-                                : "log '" + log
-                                        + "' keeps the oldest segment that is needed, and thereby all later ones;"
-                                        + " to free space, trim it or give it a limit with 'walnut log alter'"));
+                .ifPresent(
+                        log -> reasons.add(
+                                log.isEmpty()
+                                        ? "no log has records, or the log with the oldest one is hidden from you"
+                                        : "log '" + log
+                                                + "' keeps the oldest segment that is needed, and the cleaner shrinks segments that are"
+                                                + " mostly dead; to free more space, trim logs or limit them with 'walnut log alter'"));
         return new Answer(
                 troubled.isEmpty(),
                 troubled.isEmpty() ? "all disks work and have room" : "needs attention: " + String.join(", ", troubled),
