@@ -28,6 +28,7 @@ public record NodeConfig(
         Join join,
         boolean overrideAddresses,
         Ports ports,
+        ConsoleConfig console,
         long segmentBytes,
         Limits limits,
         Append append,
@@ -120,6 +121,7 @@ public record NodeConfig(
                         get(values, Settings.CLIENT_PORT),
                         peerPort(values, nodeId, peers),
                         get(values, Settings.HTTP_PORT)),
+                ConsoleConfig.of(values),
                 get(values, Settings.SEGMENT_SIZE),
                 new Limits(
                         Math.toIntExact(get(values, Settings.RECORD_SIZE)),

@@ -45,7 +45,18 @@ final class Settings {
     static final Setting<Integer> CLIENT_PORT =
             new Setting<>("client.port", "7420", Settings::port, "gRPC for clients");
     static final Setting<Integer> PEER_PORT = new Setting<>("peer.port", "7421", Settings::port, "Raft between nodes");
-    static final Setting<Integer> HTTP_PORT = new Setting<>("http.port", "7422", Settings::port, "health and metrics");
+    static final Setting<Integer> HTTP_PORT =
+            new Setting<>("http.port", "7422", Settings::port, "health, metrics and the console");
+    static final Setting<Optional<ConsoleConfig.Shows>> CONSOLE = new Setting<>(
+            "http.console",
+            "auto",
+            ConsoleConfig::parseShows,
+            "what the console and its API show: none, cluster or all; auto is all with TLS, and cluster without");
+    static final Setting<Set<String>> HTTP_HOSTS = new Setting<>(
+            "http.hosts",
+            "none",
+            ConsoleConfig::parseHosts,
+            "further host names, separated by commas, by which browsers may reach the console without TLS");
     static final Setting<Long> SEGMENT_SIZE =
             new Setting<>("wal.segment-size", "64MiB", bytes(16 * MIB, GIB), "size of a segment file");
     static final Setting<Long> RECORD_SIZE = new Setting<>(
@@ -145,6 +156,8 @@ final class Settings {
     static final List<Setting<?>> ADDED_LATER = List.of(
             JOIN,
             OVERRIDE_ADDRESSES,
+            CONSOLE,
+            HTTP_HOSTS,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
             CONNECTIONS,
@@ -170,6 +183,8 @@ final class Settings {
             CLIENT_PORT,
             PEER_PORT,
             HTTP_PORT,
+            CONSOLE,
+            HTTP_HOSTS,
             SEGMENT_SIZE,
             RECORD_SIZE,
             BATCH_SIZE,

@@ -37,6 +37,9 @@ class SecurityConfigTest {
         "config.version=2, tls.allow-plaintext: true",
         "limits.connections=5, tls.allow-plaintext: true",
         "tls.allow-plaintext=false, tls.allow-plaintext: true",
+        "http.console=all, tls.allow-plaintext: true",
+        "tls.dir=d http.console=true, 'expected auto, none, cluster or all'",
+        "tls.dir=d http.hosts=walnut.example:80, expected host names without ports",
         "access.file=a, set tls.dir",
         "tls.cert=c tls.key=k, tls.ca is missing",
         "tls.dir=d tls.key=-----BEGIN, expected its path"
