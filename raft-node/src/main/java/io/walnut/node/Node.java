@@ -2,11 +2,14 @@ package io.walnut.node;
 
 import io.walnut.cli.Build;
 import io.walnut.client.Walnut;
+import io.walnut.node.api.Api;
+import io.walnut.node.config.ConsoleConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RaftStatus;
@@ -119,7 +122,8 @@ public final class Node implements AutoCloseable {
             Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system()));
             RaftOptions raft =
                     options(config, directory.raft()).withGuard(guard).withWalObserver(metrics.walObserver());
-            RaftGroupNode group = opened(opened, RaftGroupNode.start(member.apply(raft), onFailure));
+            MemberReports reports = new MemberReports();
+            RaftGroupNode group = opened(opened, RaftGroupNode.start(reports.servedBy(member.apply(raft)), onFailure));
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
             opened(opened, new StorageWatch(group, logs, config));
@@ -133,6 +137,8 @@ public final class Node implements AutoCloseable {
                 return node;
             }
             NodeGauges.register(metrics, group, logs, node::health);
+            // Also without a console of its own, because the consoles of the other members ask for its report.
+            Api api = Api.of(config, group, logs, metrics, reports);
             opened(
                     opened,
                     new HttpPort(
@@ -145,7 +151,8 @@ public final class Node implements AutoCloseable {
                                     "version",
                                     Build.version(),
                                     "java",
-                                    Runtime.version().toString())));
+                                    Runtime.version().toString()),
+                            config.console().shows() == ConsoleConfig.Shows.NONE ? null : api));
             rpc.serving(true);
             LOG.info(
                     "node={} cluster={} data={} client={} peer={} http={}: started",

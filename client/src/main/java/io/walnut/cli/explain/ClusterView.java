@@ -37,7 +37,7 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
     }
 
     /** The members without the learners, according to the leader if there is one. */
-    List<String> voters() {
+    public List<String> voters() {
         List<String> voters = new ArrayList<>(ids());
         leader().map(Stream::of)
                 .orElseGet(answers.values()::stream)
@@ -47,12 +47,12 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
         return voters;
     }
 
-    int majority() {
+    public int majority() {
         return voters().size() / 2 + 1;
     }
 
     /** Returns the leader, unless a member knows a later term: a deposed leader may not have noticed yet. */
-    Optional<ClusterStatus> leader() {
+    public Optional<ClusterStatus> leader() {
         long term =
                 answers.values().stream().mapToLong(ClusterStatus::term).max().orElse(0);
         return answers.values().stream()
@@ -60,7 +60,7 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
                 .findFirst();
     }
 
-    long committed() {
+    public long committed() {
         return answers.values().stream()
                 .mapToLong(ClusterStatus::commitIndex)
                 .max()
@@ -68,7 +68,7 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
     }
 
     /** Returns everything that is wrong with a member. */
-    List<String> troubles(String id) {
+    public List<String> troubles(String id) {
         List<String> troubles = diskTroubles(id);
         ClusterStatus member = answers.get(id);
         if (member != null && !member.notReady().isEmpty()) {

@@ -1,6 +1,7 @@
 package io.walnut.node.http;
 
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
@@ -21,6 +22,7 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpServerCodec;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
 import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
+import io.walnut.node.api.Api;
 import io.walnut.node.door.Door;
 import io.walnut.node.door.PortThreads;
 import io.walnut.node.door.Visitor;
@@ -33,31 +35,44 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP port of a node, which serves health probes and metrics. A connection carries one request, which runs in a virtual thread,
- * and stays within the {@link Door}'s limits for strangers.
+ * The HTTP port of a node, which serves health probes, metrics, the console and its API. A connection carries one request,
+ * which runs in a virtual thread, and stays within the {@link Door}'s limits for strangers.
  */
 public final class HttpPort implements AutoCloseable {
     private static final int MAX_HEADER_BYTES = 16 << 10;
     private static final Map<String, Predicate<Health>> PROBES =
             Map.of("/livez", Health::live, "/startupz", Health::started, "/readyz", Health::ready);
 
+    /** For every response. The console may load its own files and call its own node, and no text can become markup. */
+    private static final Map<String, String> BROWSER_RULES = Map.of(
+            "content-security-policy",
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none';"
+                    + " form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
+            "x-content-type-options",
+            "nosniff",
+            "cross-origin-resource-policy",
+            "same-origin",
+            "referrer-policy",
+            "no-referrer",
+            "cache-control",
+            "no-store");
+
     private final Door door;
+    private final @Nullable Api api;
     private final Supplier<Health> health;
     private final PrometheusScrapeHandler metrics;
     private final PortThreads threads;
     private final Channel listener;
 
-    /**
-     * Opens the port.
-     *
-     * @param build the labels of {@code walnut_build_info}
-     */
+    /** Opens a port without the console. */
     public HttpPort(
             InetSocketAddress address,
             Guard guard,
@@ -65,6 +80,24 @@ public final class HttpPort implements AutoCloseable {
             NodeMetrics metrics,
             Map<String, String> build)
             throws IOException {
+        this(address, guard, health, metrics, build, null);
+    }
+
+    /**
+     * Opens the port.
+     *
+     * @param build the labels of {@code walnut_build_info}
+     * @param api null to serve neither the API nor the console
+     */
+    public HttpPort(
+            InetSocketAddress address,
+            Guard guard,
+            Supplier<Health> health,
+            NodeMetrics metrics,
+            Map<String, String> build,
+            @Nullable Api api)
+            throws IOException {
+        this.api = api;
         this.door = new Door(guard, "HTTP", "http/1.1", 0);
         this.health = health;
         this.metrics = Scrape.handler(metrics, build);
@@ -108,7 +141,8 @@ public final class HttpPort implements AutoCloseable {
                 asked = true;
                 Thread.startVirtualThread(() -> {
                     if (context.channel().isOpen()) {
-                        FullHttpResponse response = answer(visitor, request);
+                        FullHttpResponse response = answer(visitor, request, context.channel());
+                        BROWSER_RULES.forEach(response.headers()::set);
                         HttpUtil.setKeepAlive(response, false);
                         HttpUtil.setContentLength(response, response.content().readableBytes());
                         var _ = context.writeAndFlush(response).addListener(ChannelFutureListener.CLOSE);
@@ -130,13 +164,16 @@ public final class HttpPort implements AutoCloseable {
         }
     }
 
-    private FullHttpResponse answer(Visitor visitor, HttpRequest request) {
+    private FullHttpResponse answer(Visitor visitor, HttpRequest request, Channel channel) {
         if (!request.decoderResult().isSuccess() || request.protocolVersion().majorVersion() != 1) {
             return text(
                     HttpResponseStatus.BAD_REQUEST,
                     "expected a request of HTTP/1.1 with at most " + MAX_HEADER_BYTES + " bytes of headers");
         }
         String path = request.uri().replaceFirst("^https?://[^/]*", "");
+        if (api != null && path.startsWith("/api/")) {
+            return json(api.answer(new ApiRequest(request, path, visitor, channel)));
+        }
         try {
             Caller caller = visitor.identify(request.headers().get(HttpHeaderNames.AUTHORIZATION));
             for (var probe : PROBES.entrySet()) {
@@ -153,9 +190,7 @@ public final class HttpPort implements AutoCloseable {
                 }
             }
             if (!path.startsWith("/metrics")) {
-                return text(
-                        HttpResponseStatus.NOT_FOUND,
-                        "not found; available are /livez, /readyz, /startupz and /metrics");
+                return file(path);
             }
             caller.require(Right.METRICS, "");
             Scrape scrape =
@@ -173,10 +208,41 @@ public final class HttpPort implements AutoCloseable {
         }
     }
 
+    private FullHttpResponse file(String path) throws IOException {
+        Optional<ConsoleFiles.File> file = api == null ? Optional.empty() : ConsoleFiles.find(path);
+        if (file.isEmpty()) {
+            return text(
+                    HttpResponseStatus.NOT_FOUND,
+                    "not found; available are " + (api == null ? "" : "/, " + Api.ROOT + ", ")
+                            + "/livez, /readyz, /startupz and /metrics");
+        }
+        return response(
+                HttpResponseStatus.OK,
+                file.get().type(),
+                Unpooled.wrappedBuffer(file.get().content()));
+    }
+
+    private static FullHttpResponse json(Api.Response answer) {
+        FullHttpResponse response = response(
+                HttpResponseStatus.valueOf(answer.status()),
+                "application/json",
+                Unpooled.wrappedBuffer((answer.json() + "\n").getBytes(StandardCharsets.UTF_8)));
+        switch (answer.status()) {
+            case 401 -> response.headers().set(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
+            case 405 -> response.headers().set(HttpHeaderNames.ALLOW, "GET, HEAD");
+            default -> {}
+        }
+        return response;
+    }
+
     private static FullHttpResponse text(HttpResponseStatus status, String line) {
-        FullHttpResponse response = new DefaultFullHttpResponse(
-                HttpVersion.HTTP_1_1, status, Unpooled.copiedBuffer(line + "\n", StandardCharsets.UTF_8));
-        response.headers().set(HttpHeaderNames.CONTENT_TYPE, "text/plain; charset=utf-8");
+        return response(
+                status, "text/plain; charset=utf-8", Unpooled.copiedBuffer(line + "\n", StandardCharsets.UTF_8));
+    }
+
+    private static FullHttpResponse response(HttpResponseStatus status, String type, ByteBuf content) {
+        FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, status, content);
+        response.headers().set(HttpHeaderNames.CONTENT_TYPE, type);
         return response;
     }
 

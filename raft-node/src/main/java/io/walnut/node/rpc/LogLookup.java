@@ -7,7 +7,6 @@ import io.walnut.protocol.v1.Freshness;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
@@ -122,16 +121,10 @@ final class LogLookup {
 
     /** Lists the logs that the current caller may see. */
     List<LogInfo> list(String prefix, String after, int limit) {
-        List<LogInfo> found = new ArrayList<>();
-        for (Scope scope :
-                GuardedCall.caller().map(caller -> caller.visible(prefix)).orElse(List.of(new Scope(prefix, true)))) {
-            if (found.size() < limit) {
-                logs.list(scope.name(), after, scope.isPrefix() ? limit - found.size() : 1).stream()
-                        .filter(log -> scope.contains(log.name()))
-                        .forEach(found::add);
-            }
-        }
-        return found;
+        return logs.list(
+                GuardedCall.caller().map(caller -> caller.visible(prefix)).orElse(List.of(new Scope(prefix, true))),
+                after,
+                limit);
     }
 
     static void checkOffset(long offset) throws RequestException {

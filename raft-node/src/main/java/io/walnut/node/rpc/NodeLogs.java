@@ -2,6 +2,7 @@ package io.walnut.node.rpc;
 
 import io.walnut.node.logs.Page;
 import io.walnut.node.logs.Pages;
+import io.walnut.node.security.Scope;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.StatusResponse;
 import io.walnut.wal.logs.Command;
@@ -12,6 +13,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -35,6 +37,19 @@ public interface NodeLogs {
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
     List<LogInfo> list(String prefix, String after, int limit);
+
+    /** Like {@link #list(String, String, int)}, within scopes that are sorted by name and do not overlap. */
+    default List<LogInfo> list(List<Scope> scopes, String after, int limit) {
+        List<LogInfo> found = new ArrayList<>();
+        for (Scope scope : scopes) {
+            if (found.size() < limit) {
+                list(scope.name(), after, scope.isPrefix() ? limit - found.size() : 1).stream()
+                        .filter(log -> scope.contains(log.name()))
+                        .forEach(found::add);
+            }
+        }
+        return found;
+    }
 
     /**
      * Reads a page of a log. The bytes are verified.

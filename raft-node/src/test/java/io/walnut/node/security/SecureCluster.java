@@ -24,11 +24,11 @@ import java.nio.file.StandardCopyOption;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import javax.net.ssl.KeyManager;
@@ -46,7 +46,7 @@ public final class SecureCluster implements AutoCloseable {
     final DevAuthority authority;
     private final int members;
     private final List<Integer> ports;
-    private final Deque<AutoCloseable> opened = new ArrayDeque<>();
+    private final Deque<AutoCloseable> opened = new ConcurrentLinkedDeque<>();
 
     public SecureCluster(Path directory, int members, String access) throws IOException {
         this.directory = directory;
@@ -94,13 +94,13 @@ public final class SecureCluster implements AutoCloseable {
         return NodeConfig.load(null, Map.of(), keys);
     }
 
-    Node start(int n, Map<String, String> more) throws Exception {
+    public Node start(int n, Map<String, String> more) throws Exception {
         Node node = Node.start(config(n, more), Throwable::printStackTrace);
         opened.push(node);
         return node;
     }
 
-    Path issue(String who) throws IOException {
+    public Path issue(String who) throws IOException {
         return authority.issue(Files.createTempDirectory(directory, "tls"), who, HOSTS);
     }
 
@@ -109,7 +109,7 @@ public final class SecureCluster implements AutoCloseable {
         return directory.resolve("ca");
     }
 
-    Walnut.Builder client(Path identity) {
+    public Walnut.Builder client(Path identity) {
         return Walnut.builder()
                 .deadline(Duration.ofSeconds(60))
                 .tls(Tls.fromDirectory(identity))
@@ -138,7 +138,7 @@ public final class SecureCluster implements AutoCloseable {
         return context;
     }
 
-    SSLSocket socket(Path identity, String port) throws Exception {
+    public SSLSocket socket(Path identity, String port) throws Exception {
         SSLSocket socket = (SSLSocket) context(identity).getSocketFactory().createSocket("127.0.0.1", port(1, port));
         socket.setSoTimeout(60_000);
         opened.push(socket);
@@ -176,7 +176,7 @@ public final class SecureCluster implements AutoCloseable {
         return trust.getTrustManagers();
     }
 
-    String audit(int n) {
+    public String audit(int n) {
         try {
             Path excess = directory.resolve("n" + n + "/audit.log.excess");
             return Files.readString(directory.resolve("n" + n + "/audit.log"))
@@ -186,7 +186,7 @@ public final class SecureCluster implements AutoCloseable {
         }
     }
 
-    void awaitAudit(int n, String text) {
+    public void awaitAudit(int n, String text) {
         LoopbackCluster.await("the audit log has " + text, () -> audit(n).contains(text));
     }
 

@@ -1,0 +1,40 @@
+package io.walnut.node.http;
+
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
+import io.walnut.node.api.Request;
+import io.walnut.node.door.Visitor;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.RefusedException;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** A request of Netty, as the API sees it. */
+record ApiRequest(HttpRequest request, String target, Visitor visitor, Channel channel) implements Request {
+    @Override
+    public String method() {
+        return request.method().name();
+    }
+
+    @Override
+    public @Nullable String header(String name) {
+        return request.headers().get(name);
+    }
+
+    @Override
+    public Caller caller() throws RefusedException {
+        return visitor.identify(header("Authorization"));
+    }
+
+    @Override
+    public String refused(String call, RefusedException reason) {
+        return visitor.refused(call, reason);
+    }
+
+    @Override
+    public CompletableFuture<?> closed() {
+        CompletableFuture<Boolean> closed = new CompletableFuture<>();
+        var _ = channel.closeFuture().addListener(_ -> closed.complete(true));
+        return closed;
+    }
+}

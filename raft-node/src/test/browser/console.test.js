@@ -1,0 +1,165 @@
+// Drives the console in Chromium. ConsoleBrowserTest starts the nodes, fills the logs, and passes both in SETUP.
+
+import assert from 'node:assert/strict';
+import {after, test} from 'node:test';
+import axe from 'axe-core';
+import {chromium} from 'playwright-core';
+
+const setup = JSON.parse(process.env.SETUP);
+const PATIENCE_MS = 90_000;
+const browser = await chromium.launch({
+  executablePath: setup.chromium,
+  args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'],
+});
+after(() => browser.close());
+
+/** Opens a page, and fails the test if that throws, breaks its policy, opens a dialog or calls another origin. */
+async function open(t, url, options = {}) {
+  const context = await browser.newContext(options);
+  context.setDefaultTimeout(PATIENCE_MS);
+  const page = await context.newPage();
+  const wrong = [];
+  page.on('pageerror', error => wrong.push(error.stack));
+  page.on('dialog', dialog => wrong.push('dialog: ' + dialog.message()));
+  page.on('console', message => message.type() === 'error' && !message.text().startsWith('Failed to load') && wrong.push(message.text()));
+  page.on('request', request => request.url().startsWith(new URL(url).origin) || wrong.push('request: ' + request.url()));
+  t.after(async () => {
+    await context.close();
+    assert.deepEqual(wrong, []);
+  });
+  await page.goto(url);
+  return page;
+}
+
+const see = (page, selector, hasText) => page.locator(selector, {hasText}).first().waitFor();
+
+async function audit(page) {
+  await page.evaluate(axe.source);
+  for (const colorScheme of ['light', 'dark']) {
+    await page.emulateMedia({colorScheme});
+    const {violations} = await page.evaluate(() => axe.run({preload: false}));
+    assert.deepEqual(violations.flatMap(rule => rule.nodes.map(node => `${colorScheme} ${rule.id} ${node.target} ${node.failureSummary}`)), []);
+  }
+}
+
+async function tabTo(page, selector) {
+  for (let i = 0; i < 40; i++) {
+    await page.keyboard.press('Tab');
+    if (await page.evaluate(wanted => document.activeElement.matches(wanted), selector)) return;
+  }
+  assert.fail(`the tab key does not reach ${selector}`);
+}
+
+test('markup, control characters and binary data stay text', async t => {
+  const page = await open(t, setup.nodes.n1.url + '#logs/awkward');
+  await see(page, '#records', 'hex ff 00 3c');
+  for (const summary of await page.locator('#logs summary').all()) await summary.click();
+
+  const text = await page.locator('#logs').innerText();
+  for (const part of ['key', 'value', 'header', 'header value']) assert.ok(text.includes(`<img src=x onerror=alert('${part}')>`), part);
+  assert.ok(text.includes('a\\u{0}\\u{1b}[2J\\n\\u{202e}z'), text);
+  assert.equal(await page.locator('main img, main script').count(), 0);
+  await audit(page);
+
+  await page.goto(setup.nodes.n1.url + '#logs/<img/src=x>');
+  await see(page, '#log-note', 'has the character');
+  assert.equal(await page.locator('main img').count(), 0);
+});
+
+test('the keyboard finds a log, opens a record and turns the page', async t => {
+  const page = await open(t, setup.nodes.n1.url);
+  await see(page, '#members', 'leader');
+  await tabTo(page, 'nav [href="#logs"]');
+  await page.keyboard.press('Enter');
+  await see(page, '#log-list', 'awkward');
+  await page.keyboard.type('/numb');
+  await page.locator('#log-list a', {hasText: 'awkward'}).waitFor({state: 'detached'});
+  await tabTo(page, '#log-list a');
+  await page.waitForResponse(/v1\/logs/);
+  await page.waitForResponse(/v1\/logs/); // the focus survives a refresh
+  await page.keyboard.press('Enter');
+  await see(page, '#records tr:first-child', 'number 99');
+  await tabTo(page, '#older');
+  await page.keyboard.press('Enter');
+  await see(page, '#records tr:first-child', 'number 74');
+  await tabTo(page, '#records summary');
+  await page.keyboard.press('Enter');
+  await see(page, '#records details[open]', 'Appended');
+});
+
+test('every view is accessible, and fits a narrow window', async t => {
+  const page = await open(t, setup.nodes.n1.url);
+  for (const [view, selector, text] of [
+    ['overview', '#segments', 'next entry'], ['logs/numbers', '#records', 'number 99'], ['explain', '#answers', 'leaves 2 of 3'],
+  ]) {
+    await page.goto(`${setup.nodes.n1.url}#${view}`);
+    await see(page, selector, text);
+    await audit(page);
+    await page.setViewportSize({width: 320, height: 640});
+    await page.waitForFunction(() => document.documentElement.scrollWidth <= 320);
+    await page.setViewportSize({width: 1280, height: 720});
+  }
+});
+
+test('with rights on, a token stays in its tab and shows only its logs', async t => {
+  const page = await open(t, setup.secure.url + '#logs', {ignoreHTTPSErrors: true});
+  const signIn = async token => {
+    await page.fill('#token', token);
+    await page.keyboard.press('Enter');
+  };
+  await signIn('wrong');
+  await see(page, '#token-error', 'refused');
+  await audit(page);
+  await signIn(setup.secure.token);
+  await see(page, '#log-list', 'own');
+  assert.doesNotMatch(await page.locator('body').textContent(), /theirs/);
+  await page.click('nav [href="#overview"]');
+  await see(page, '#segments', 'Needs the role admin');
+
+  assert.ok(!JSON.stringify([await page.context().storageState(), page.url()]).includes(setup.secure.token));
+  const other = await page.context().newPage();
+  await other.goto(setup.secure.url);
+  await see(other, '#sign-in', 'Sign in');
+  await page.bringToFront();
+  await page.click('#account');
+  await see(page, '#sign-in', 'Sign in');
+});
+
+test('a client certificate needs no token', async t => {
+  const {url, admin} = setup.secure;
+  const page = await open(t, url + '#logs', {
+    ignoreHTTPSErrors: true,
+    clientCertificates: [{origin: new URL(url).origin, certPath: admin + '/tls.crt', keyPath: admin + '/tls.key'}],
+  });
+  await see(page, '#who', 'admin:root');
+  await see(page, '#log-list', 'theirs');
+});
+
+// Last, because it ends the cluster.
+test('a follower tells what happens when the leader, the majority and itself are killed', async t => {
+  const watcher = await open(t, setup.nodes.n1.url);
+  const leader = await watcher.locator('.member.leader h3').innerText();
+  await watcher.close();
+  const [follower, other] = Object.keys(setup.nodes).filter(id => id !== leader);
+  const kill = id => process.kill(setup.nodes[id].pid, 'SIGKILL');
+  const page = await open(t, setup.nodes[follower].url);
+  await see(page, '#headline', 'All 3 members are healthy');
+
+  kill(leader);
+  await see(page, '#headline', `${leader} does not answer`);
+  await see(page, '.member.down', leader);
+  await see(page, '#events', new RegExp(`(${follower}|${other}) became the leader`));
+  await see(page, '#alarms', 'What to do: start it');
+  await audit(page);
+
+  kill(other);
+  await see(page, '#headline', 'No leader');
+  await audit(page);
+  await page.goto(setup.nodes[follower].url + '#logs/numbers');
+  await see(page, '#records', 'number 99');
+  await see(page, '#log-note', 'May be out of date');
+
+  kill(follower);
+  await see(page, '#headline', `${follower}, which serves this page, does not answer`);
+  assert.equal(await page.getByRole('link', {name: `Open ${other}`}).getAttribute('href'), setup.nodes[other].url);
+});
