@@ -98,6 +98,7 @@ public final class UpCommand implements Callable<Integer> {
 
     private LocalCluster create() throws IOException {
         var settings = LocalCluster.Settings.ofNodes(nodes).firstPort(port).heap(heap);
+        settings = settings.with("http.console", "all"); // its ports are on loopback, and whoever has one has all
         if (certs != null) {
             Certificates given = new Certificates(certs);
             given.check(nodes);
@@ -117,6 +118,13 @@ public final class UpCommand implements Callable<Integer> {
         if (wanted != null && !wanted.toAbsolutePath().normalize().toString().equals(ConfigFile.value(node, key))) {
             throw wrong("the cluster in " + directory + " was not created with this " + option + "; set " + key
                     + " in the walnut.yaml of each node, or choose another --dir");
+        }
+    }
+
+    private static void printConsole(NodeLayout node, PrintWriter out) throws IOException {
+        if (!"none".equals(ConfigFile.value(node, "http.console"))) {
+            String scheme = ConfigFile.tls(node).isPresent() ? "https" : "http";
+            out.println("to watch it in a browser: " + scheme + "://" + node.host() + ":" + node.httpPort() + "/");
         }
     }
 
@@ -203,6 +211,7 @@ public final class UpCommand implements Callable<Integer> {
         String status = program + " --endpoints " + cluster.endpoints() + " cluster status";
         if (notReady.isEmpty()) {
             printCredentials(cluster, out);
+            printConsole(cluster.nodes().getFirst(), out);
             out.println("to see its state: " + status);
             out.println("to stop it: " + program + " down"
                     + (directory.equals(Path.of(DEFAULT_DIRECTORY)) ? "" : " --dir " + directory));

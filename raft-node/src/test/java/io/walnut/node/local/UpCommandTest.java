@@ -30,7 +30,10 @@ class UpCommandTest {
 
             Ended second = run(new UpCommand(), "--dir", cluster);
             assertThat(second.exitCode()).as(second.err()).isZero();
-            assertThat(second.out()).contains("n1  client 127.0.0.1:" + port);
+            assertThat(second.out())
+                    .contains(
+                            "n1  client 127.0.0.1:" + port,
+                            "to watch it in a browser: http://127.0.0.1:" + (port + 2) + "/");
         } finally {
             Ended down = run(new DownCommand(), "--dir", cluster);
             assertThat(down.out()).contains("stopped 1 node");
