@@ -1,5 +1,6 @@
 package io.walnut.chaos.process;
 
+import org.junit.jupiter.api.io.CleanupMode;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -44,23 +45,20 @@ class ChangingMembersTest {
     private static final int KILLS = Integer.getInteger("walnut.kills", 20);
     private static final long SEED = Long.getLong("walnut.seed", 1);
     private static final Duration LIMIT = Duration.ofMinutes(4);
-    private static final String LOG = "log";
 
-    @TempDir
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
 
     private final Random random = new Random(SEED);
-    private final AtomicInteger acknowledged = new AtomicInteger();
     private final List<String> voters = new ArrayList<>(List.of("n1", "n2", "n3"));
-    private volatile boolean appending = true;
     private LocalCluster cluster;
     private Walnut walnut;
     private ClusterMembers members;
-    private CompletableFuture<?> load;
+    private NumberedLoad load;
 
     @BeforeEach
     void startThreeOfFive() throws Exception {
-        System.out.println("-Dwalnut.seed=" + SEED);
+        System.out.println("-Dwalnut.seed=" + SEED + " in " + directory);
         cluster = LocalCluster.create(
                 directory,
                 LocalCluster.Settings.ofNodes(5)
@@ -72,43 +70,26 @@ class ChangingMembersTest {
         for (String id : voters) {
             start(id);
         }
-        walnut.createLog(LOG);
-        load = CompletableFuture.runAsync(this::append, Thread::startVirtualThread);
+        load = new NumberedLoad(walnut, Duration.ofMillis(20));
         awaitVoters();
-    }
-
-    private void append() {
-        while (appending) {
-            walnut.append(LOG, Record.of(Integer.toString(acknowledged.get()).getBytes(UTF_8)));
-            acknowledged.incrementAndGet();
-            LockSupport.parkNanos(5_000_000);
-        }
     }
 
     @AfterEach
     void compareAndStop() throws Exception {
-        appending = false;
         try (var _ = cluster;
                 var _ = walnut) {
-            load.get();
-            List<String> expected = IntStream.range(0, acknowledged.get())
-                    .mapToObj(Integer::toString)
-                    .toList();
-            assertThat(walnut.describe(LOG).endOffset()).isPositive().isEqualTo(expected.size());
-            for (String id : voters) {
-                assertThat(LogContent.at(walnut, cluster.node(id), LOG, expected.size()))
-                        .as(id)
-                        .isEqualTo(expected);
-            }
-            System.out.println(expected.size() + " records are equal on " + voters);
+            load.verifyAt(voters.stream().map(cluster::node).toList());
         }
     }
 
+    /** A kill counts only if the change was not complete yet. */
     @Test
     void threeToFiveToThreeWithAKillDuringEachChange() throws Exception {
         List<String> outside = new ArrayList<>(List.of("n4", "n5"));
-        for (int kill = 0; kill < KILLS; kill++) {
-            boolean grows = kill % 4 < 2;
+        int kills = 0;
+        for (int change = 0; kills < KILLS || change % 4 != 0; change++) {
+            assertThat(change).as("changes for %d kills", kills).isLessThan(3 * KILLS + 4);
+            boolean grows = change % 4 < 2;
             String id = grows ? outside.removeFirst() : voters.get(random.nextInt(voters.size()));
             if (grows) {
                 start(id);
@@ -116,20 +97,23 @@ class ChangingMembersTest {
                 Await.until("its start", LIMIT, () -> status(id).isPresent());
             }
             String victim = random.nextBoolean() ? id : leader();
-            FutureTask<?> order = new FutureTask<>(() -> {
+            FutureTask<?> complete = new FutureTask<>(() -> {
                 Await.until("the order", LIMIT, () -> accepts(grows, id));
+                Await.until("the change", LIMIT, () -> !grows || noneIsUnderWay());
                 return id;
             });
-            Thread.startVirtualThread(order);
-            Thread.sleep(random.nextInt(grows ? 1_500 : 60));
+            Thread.startVirtualThread(complete);
+            Thread.sleep(random.nextInt(grows ? 1_000 : 40));
+            kills += complete.isDone() ? 0 : 1;
             cluster.kill(victim);
             start(victim);
-            order.get();
+            complete.get();
             if (!grows) {
                 voters.remove(id);
                 outside.add(id);
             }
             awaitVoters();
+            System.out.println(kills + " kills; " + id + (grows ? " joined, " : " left, ") + victim + " was killed");
             if (!grows && random.nextBoolean()) { // otherwise it keeps running, and returns with its old log
                 wipe(id);
             }
@@ -180,18 +164,22 @@ class ChangingMembersTest {
                 .id();
     }
 
+    private boolean noneIsUnderWay() {
+        return members.list().stream().noneMatch(ClusterMembers.Member::isUnderWay);
+    }
+
     private void awaitVoters() throws Exception {
-        int before = acknowledged.get();
         Await.until(
                 "the voters " + voters,
                 LIMIT,
-                () -> members.list().stream().noneMatch(ClusterMembers.Member::isUnderWay)
+                () -> noneIsUnderWay()
                         && voters.stream()
                                 .allMatch(id -> status(id)
                                         .filter(own -> own.notReady().isEmpty())
-                                        .isPresent())
-                        && acknowledged.get() > before);
+                                        .isPresent()));
         assertThat(members.list()).extracting(ClusterMembers.Member::id).containsExactlyInAnyOrderElementsOf(voters);
+        load.awaitMore(5);
+        LogContent.commonHash(walnut);
     }
 
     private Optional<ClusterStatus> status(String id) {

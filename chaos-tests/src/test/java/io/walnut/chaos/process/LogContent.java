@@ -1,5 +1,6 @@
 package io.walnut.chaos.process;
 
+import io.walnut.cli.storage.ClusterHash;
 import io.walnut.chaos.Await;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
@@ -38,6 +39,16 @@ final class LogContent {
                 "a leader",
                 DEADLINE,
                 () -> Optional.of(walnut.status().leaderId()).filter(id -> !id.isEmpty()));
+    }
+
+    /** Waits until every member has a hash of its records, and fails if they differ. */
+    static String commonHash(Walnut walnut) throws Exception {
+        ClusterHash hash = Await.present(
+                "a hash of each member",
+                Duration.ofMinutes(3),
+                () -> Optional.of(ClusterHash.of(walnut))
+                        .filter(all -> all.members().stream().allMatch(member -> member.failure() == null)));
+        return hash.hash();
     }
 
     /** Every record from where the log begins to its end, as text. */

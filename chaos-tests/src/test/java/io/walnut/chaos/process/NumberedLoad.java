@@ -1,5 +1,8 @@
 package io.walnut.chaos.process;
 
+import io.walnut.node.local.NodeLayout;
+import java.util.stream.LongStream;
+import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -16,28 +19,35 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Recorder;
 
-/** Appends 0, 1, 2 and so on to a log of its own, one after the other, and measures how long each takes. */
+/** Appends records that hold their own offset to a log of its own, one after the other, and measures how long each takes. */
 final class NumberedLoad implements AutoCloseable {
     private static final String LOG = "numbers";
-    private static final Duration PAUSE = Duration.ofMillis(2);
 
+    private final Walnut walnut;
     private final Recorder micros = new Recorder(2);
     private final AtomicLong acknowledged = new AtomicLong();
     private final CompletableFuture<Void> running;
     private volatile boolean stopping;
 
     NumberedLoad(Walnut walnut) {
-        walnut.createLogIfAbsent(LOG);
-        running = CompletableFuture.runAsync(() -> append(walnut), Thread.ofPlatform()::start);
+        this(walnut, Duration.ofMillis(2));
     }
 
-    private void append(Walnut walnut) {
+    /** @param pause after each append */
+    NumberedLoad(Walnut walnut, Duration pause) {
+        this.walnut = walnut;
+        walnut.createLogIfAbsent(LOG);
+        acknowledged.set(walnut.describe(LOG).endOffset());
+        running = CompletableFuture.runAsync(() -> append(pause), Thread.ofPlatform().daemon()::start);
+    }
+
+    private void append(Duration pause) {
         while (!stopping) {
             long begin = System.nanoTime();
-            walnut.append(LOG, Record.of(acknowledged.toString().getBytes(UTF_8)));
+            long offset = walnut.append(LOG, Record.of(acknowledged.toString().getBytes(UTF_8))).firstOffset();
             micros.recordValue((System.nanoTime() - begin) / 1000);
-            acknowledged.incrementAndGet();
-            LockSupport.parkNanos(PAUSE.toNanos());
+            assertThat(offset).as("the offset of an append").isEqualTo(acknowledged.getAndIncrement());
+            LockSupport.parkNanos(pause.toNanos());
         }
     }
 
@@ -48,7 +58,9 @@ final class NumberedLoad implements AutoCloseable {
     void awaitMore(int appends) throws Exception {
         long enough = acknowledged() + appends;
         Await.until("appends", Duration.ofMinutes(10), () -> acknowledged() >= enough || running.isDone());
-        assertThat(running).isNotDone();
+        if (running.isDone()) {
+            running.join();
+        }
     }
 
     /** Returns the p99 since the last call. */
@@ -56,10 +68,29 @@ final class NumberedLoad implements AutoCloseable {
         return micros.getIntervalHistogram().getValueAtPercentile(99) / 1000.0;
     }
 
-    /** Checks that a cluster has the numbers in order, and returns how many. */
+    /** Stops. Fails if an append has failed, or if one of the nodes does not have each record once and in order. */
+    void verifyAt(List<NodeLayout> nodes) {
+        close();
+        List<String> expected = LongStream.range(0, acknowledged()).mapToObj(Long::toString).toList();
+        assertThat(walnut.describe(LOG).endOffset()).isPositive().isEqualTo(expected.size());
+        for (NodeLayout node : nodes) {
+            assertThat(LogContent.at(walnut, node, LOG, expected.size())).as(node.id()).isEqualTo(expected);
+        }
+        System.out.println(expected.size() + " appends, none failed; the slowest took "
+                + micros.getIntervalHistogram().getMaxValue() / 1000 + " ms");
+    }
+
+    /** Checks the records so far and trims them, so that they keep no segment. */
+    void checkAndTrim() {
+        long end = acknowledged();
+        assertThat(countIn(walnut)).isGreaterThanOrEqualTo(end);
+        walnut.trim(LOG, end);
+    }
+
+    /** Checks that a cluster has the numbers in order, and returns how many, including trimmed ones. */
     static long countIn(Walnut walnut) {
-        long count = 0;
-        try (LogReader reader = walnut.read(LOG, 0)) {
+        long count = walnut.describe(LOG).startOffset();
+        try (LogReader reader = walnut.read(LOG, count)) {
             for (StoredRecord record : reader) {
                 assertThat(new String(record.value(), UTF_8)).isEqualTo(Long.toString(count));
                 count++;

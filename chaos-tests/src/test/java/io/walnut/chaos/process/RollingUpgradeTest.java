@@ -1,5 +1,6 @@
 package io.walnut.chaos.process;
 
+import java.time.Duration;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -37,9 +38,9 @@ class RollingUpgradeTest {
         return LocalCluster.create(directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3));
     }
 
-    private static void roll(LocalCluster cluster, CountingWriter writer) throws Exception {
+    private static void roll(LocalCluster cluster, NumberedLoad load) throws Exception {
         for (NodeLayout node : cluster.nodes()) {
-            writer.awaitProgress();
+            load.awaitMore(100);
             long begin = System.nanoTime();
             cluster.stop(node.id());
             System.out.println(node.id() + " stopped in " + (System.nanoTime() - begin) / 1_000_000 + " ms");
@@ -48,7 +49,7 @@ class RollingUpgradeTest {
                             .findFirst()
                             .orElseThrow())
                     .endsWith("stopped");
-            writer.awaitProgress(); // with the second node down, this takes an old and a new one
+            load.awaitMore(100); // with the second node down, this takes an old and a new one
             cluster.start(node.id());
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
         }
@@ -59,11 +60,11 @@ class RollingUpgradeTest {
         try (LocalCluster cluster = create()) {
             cluster.start();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
-            try (CountingWriter writer = new CountingWriter(cluster)) {
+            try (Walnut client = Walnut.connect(cluster.endpoints()); NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
                 for (int round = 0; round < 10; round++) {
-                    roll(cluster, writer);
+                    roll(cluster, load);
                 }
-                writer.verify(cluster);
+                load.verifyAt(cluster.nodes());
             }
         }
     }
@@ -86,9 +87,9 @@ class RollingUpgradeTest {
                 ClusterView view = ClusterView.of(MemberSurvey.of(walnut, cluster.endpoints()), walnut.status());
                 return Plans.upgrade(view, view, LogIndex.VERSION).ok();
             });
-            try (CountingWriter writer = new CountingWriter(cluster)) {
-                roll(cluster, writer);
-                writer.verify(cluster);
+            try (Walnut client = Walnut.connect(cluster.endpoints()); NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
+                roll(cluster, load);
+                load.verifyAt(cluster.nodes());
             }
             Await.until("no alarm is left", () -> alarms.list().isEmpty());
         }

@@ -31,8 +31,8 @@ class SlowLeaderTest {
             local.start();
             local.awaitReady(LocalCluster.START_TIMEOUT);
             Alarms alarms = new Alarms(walnut.admin());
-            try (CountingWriter writer = new CountingWriter(local)) {
-                writer.awaitProgress();
+            try (Walnut client = Walnut.connect(local.endpoints()); NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
+                load.awaitMore(100);
                 try {
                     String sick = fault.begin(cluster, new Random(1)).getFirst();
                     long begin = System.nanoTime();
@@ -51,7 +51,7 @@ class SlowLeaderTest {
                 String next = LogContent.leader(walnut);
                 Await.until("the alarm has ended", () -> alarms.list().isEmpty());
                 assertThat(LogContent.leader(walnut)).isEqualTo(next);
-                writer.verify(local);
+                load.verifyAt(local.nodes());
             }
         }
     }

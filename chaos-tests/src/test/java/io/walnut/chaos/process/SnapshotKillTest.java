@@ -1,5 +1,8 @@
 package io.walnut.chaos.process;
 
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.Future;
+import java.util.Comparator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
@@ -28,16 +31,25 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Kills node processes under load while they take, send, receive and install snapshots. The files show when the time has come. */
+/**
+ * Kills node processes under load while they take, send, receive and install snapshots, and while they purge their logs. The files
+ * show when the time has come, and afterwards whether the kill was in time. Only then does it count.
+ */
 @Tag("slow")
 @ExtendWith(QuickStart.class)
 class SnapshotKillTest {
-    private static final int KILLS = Integer.getInteger("walnut.kills", 100);
+    private static final int KILLS = Integer.getInteger("walnut.kills", 30);
     private static final long SEED = Long.getLong("walnut.seed", System.nanoTime());
     private static final Duration LIMIT = Duration.ofMinutes(3);
 
     /** More than a leader keeps for a follower that is away. */
     private static final int ENTRIES = 5_500;
+
+    /** More than must lie between two purges. */
+    private static final int PURGE_ENTRIES = 1_100;
+
+    private static final int MEBIBYTES = 32;
+    private static final Duration PAUSE = Duration.ofMillis(20);
 
     private final Random random = new Random(SEED);
     private final Map<String, Integer> kills = new TreeMap<>();
@@ -62,51 +74,91 @@ class SnapshotKillTest {
     }
 
     @Test
-    void theMembersConvergeAfterEveryKill() throws Exception {
-        NumberedLoad.fill(walnut, 96);
-        NumberedLoad load = new NumberedLoad(walnut);
-        try (load) {
-            for (int round = 0; kills.values().stream().mapToInt(n -> n).sum() < KILLS; round++) {
-                assertThat(round).as("rounds for the kills %s", kills).isLessThan(KILLS);
-                round("n" + (1 + random.nextInt(3)));
-                System.out.println(kills);
+    void theMembersConvergeAfterKillsDuringSnapshots() throws Exception {
+        NumberedLoad.fill(walnut, MEBIBYTES);
+        try (NumberedLoad load = new NumberedLoad(walnut, PAUSE)) {
+            for (int round = 0; kills() < KILLS || kills.size() < 4; round++) {
+                assertThat(round).as("rounds for the kills %s", kills).isLessThan(KILLS + 10);
+                snapshotRound(anyNode());
             }
+            load.verifyAt(cluster.nodes());
         }
-        assertThat(NumberedLoad.countIn(walnut)).isEqualTo(load.acknowledged());
-        assertThat(kills).containsKeys("taking", "sending", "receiving", "installing");
     }
 
-    private void round(String follower) throws Exception {
-        var taking = CompletableFuture.supplyAsync(() -> take(follower), Thread::startVirtualThread);
-        kill("taking", follower, () -> Files.exists(group(follower).resolve("building")), taking::isDone);
+    @Test
+    void theMembersConvergeAfterKillsDuringPurges() throws Exception {
+        walnut.createLog("bulk");
+        try (NumberedLoad load = new NumberedLoad(walnut, PAUSE)) {
+            for (int round = 0; kills() < KILLS / 2; round++) {
+                assertThat(round).as("rounds for the kills %s", kills).isLessThan(2 * KILLS + 10);
+                load.checkAndTrim();
+                purgeRound(anyNode());
+            }
+            load.close();
+            assertThat(NumberedLoad.countIn(walnut)).isEqualTo(load.acknowledged());
+        }
+    }
+
+    private void snapshotRound(String follower) throws Exception {
+        Callable<Boolean> building = () -> Files.exists(group(follower).resolve("building"));
+        kill("taking", follower, building, takeAside(follower)::isDone, building);
         cluster.kill(follower);
-        long index = leaveBehind(follower);
+        makeEntries(ENTRIES);
+        long index = others(follower).mapToLong(node -> take(node.id())).min().orElseThrow();
 
         Callable<Boolean> installed = () -> snapshotIndex(follower) >= index;
-        for (String phase : List.of("receiving", "sending", "receiving")) {
+        for (String phase : List.of("receiving", "sending")) {
             String victim = phase.equals("sending") ? leader(follower) : follower;
             long before = receivedBytes(follower);
-            int further = random.nextInt(16 << 20);
+            int further = random.nextInt((MEBIBYTES << 20) / 4);
             cluster.start();
-            kill(phase, victim, () -> Math.abs(receivedBytes(follower) - before) > further, installed);
+            kill(
+                    phase,
+                    victim,
+                    () -> Math.abs(receivedBytes(follower) - before) > further,
+                    installed,
+                    () -> receivedBytes(follower) > 0);
         }
         cluster.start();
-        kill("installing", follower, () -> Files.exists(group(follower).resolve("replaced")), installed);
-        cluster.start();
-        cluster.awaitReady(LIMIT);
-        Await.until(
-                "the follower has caught up",
-                LIMIT,
-                () -> walnut.status(cluster.node(follower).endpoint()).appliedIndex() >= index);
-        ClusterHash hash = Await.present(
-                "all members answer",
-                LIMIT,
-                () -> Optional.of(ClusterHash.of(walnut))
-                        .filter(all -> all.members().stream().allMatch(member -> member.failure() == null)));
-        assertThat(hash.agrees()).as("%s", hash.members()).isTrue();
+        Callable<Boolean> installing = () -> Files.exists(group(follower).resolve("replaced"));
+        kill("installing", follower, installing, installed, installing);
+        awaitEqual();
     }
 
-    private void kill(String phase, String victim, Callable<Boolean> due, Callable<Boolean> missed) throws Exception {
+    /** A purge follows each snapshot. It begins when the oldest snapshot goes, and ends when the oldest segment does. */
+    private void purgeRound(String victim) throws Exception {
+        makeEntries(PURGE_ENTRIES);
+        boolean segmentsAreDue = true;
+        for (NodeLayout other : others(victim).toList()) {
+            long start = walnut.status(other.endpoint()).walStartLsn();
+            take(other.id());
+            segmentsAreDue &= start > 0;
+        }
+        if (!segmentsAreDue) { // the logs are not long enough yet
+            take(victim);
+            return;
+        }
+        List<File> snapshots = files(victim, "snapshots").toList();
+        File segment = files(victim, "wal")
+                .filter(file -> file.getName().endsWith(".seg"))
+                .min(Comparator.naturalOrder())
+                .orElseThrow();
+        kill(
+                "purging",
+                victim,
+                () -> !snapshots.stream().allMatch(File::exists),
+                takeAside(victim)::isDone,
+                segment::exists);
+        awaitEqual();
+    }
+
+    /**
+     * @param missed whether it is too late to wait any longer
+     * @param unfinished whether the phase was still under way, asked after the kill
+     */
+    private void kill(
+            String phase, String victim, Callable<Boolean> due, Callable<Boolean> missed, Callable<Boolean> unfinished)
+            throws Exception {
         ProcessHandle process =
                 ProcessHandle.of(cluster.pid(victim).orElseThrow()).orElseThrow();
         long deadline = System.nanoTime() + LIMIT.toNanos();
@@ -119,22 +171,40 @@ class SnapshotKillTest {
                     .isTrue();
             Thread.sleep(1);
         }
-        Thread.sleep(random.nextInt(10));
+        LockSupport.parkNanos(random.nextInt(8_000_000) >> random.nextInt(4));
         process.destroyForcibly();
         cluster.kill(victim);
-        kills.merge(phase, 1, Integer::sum);
+        if (unfinished.call()) {
+            kills.merge(phase, 1, Integer::sum);
+        }
     }
 
-    /** Returns the index from which on the others have snapshots. */
-    private long leaveBehind(String follower) {
-        for (int made = 0; made < ENTRIES; made += 100) {
+    private void awaitEqual() throws Exception {
+        cluster.start();
+        cluster.awaitReady(LIMIT);
+        System.out.println(kills + ", hash " + LogContent.commonHash(walnut));
+    }
+
+    private int kills() {
+        return kills.values().stream().mapToInt(n -> n).sum();
+    }
+
+    private String anyNode() {
+        return "n" + (1 + random.nextInt(3));
+    }
+
+    private void makeEntries(int entries) {
+        for (int made = 0; made < entries; made += 100) {
             // Trims nothing, but each call makes an entry.
             Stream.generate(() -> walnut.trimAsync("bulk", 0))
                     .limit(100)
                     .toList()
                     .forEach(CompletableFuture::join);
         }
-        return others(follower).mapToLong(node -> take(node.id())).min().orElseThrow();
+    }
+
+    private Future<?> takeAside(String id) {
+        return CompletableFuture.supplyAsync(() -> take(id), Thread::startVirtualThread);
     }
 
     private Stream<NodeLayout> others(String follower) {

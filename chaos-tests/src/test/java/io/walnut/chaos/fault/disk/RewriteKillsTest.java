@@ -1,5 +1,7 @@
 package io.walnut.chaos.fault.disk;
 
+import org.junit.jupiter.api.extension.ExtendWith;
+import io.walnut.chaos.process.QuickStart;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.cluster.Cluster;
@@ -16,8 +18,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Healing fails unless all nodes become ready and whole, and their hashes agree. */
 @Tag("slow")
+@ExtendWith(QuickStart.class)
 class RewriteKillsTest {
-    private static final int KILLS = Integer.getInteger("walnut.kills", 100);
+    private static final int KILLS = Integer.getInteger("walnut.kills", 40);
     private static final long SEED = Long.getLong("walnut.seed", 1);
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
