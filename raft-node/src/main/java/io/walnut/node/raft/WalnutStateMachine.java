@@ -14,6 +14,7 @@ import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
 import java.io.IOException;
@@ -125,6 +126,14 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         wal = opened;
         try {
             loadLatest();
+            if (damage.isRepairable()) {
+                VoteStore.recover(
+                        group,
+                        groupId.getUuid(),
+                        server.getId().toString(),
+                        storage.getMetadataFile(),
+                        opened.endLsn() == 0);
+            }
             RaftLogSeam.install(
                     server,
                     groupId,

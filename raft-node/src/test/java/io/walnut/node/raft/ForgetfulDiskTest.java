@@ -40,6 +40,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members whose directory is empty, foreign or partly older. */
 class ForgetfulDiskTest {
@@ -199,6 +200,54 @@ class ForgetfulDiskTest {
         assertThat(cluster.start(victim).missingEntries()).isPresent();
         lost = (_, _) -> false;
         awaitVoters();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"votes", "current/raft-meta"})
+    void aMemberThatCannotTrustItsVoteGivesNoneAndFollowsOnlyAConfirmedLeader(String name) throws Exception {
+        String victim = cluster.aFollower();
+        cluster.stop(victim);
+        Path file = cluster.groupDirectory(victim).resolve(name);
+        if (name.equals("votes")) {
+            new Rot.Spot(file, 20).flip();
+        } else {
+            Files.writeString(file, "term=0\nvotedFor=n9\n");
+        }
+        lost = (_, call) -> call.request() instanceof ReadIndexRequestProto;
+
+        for (int start = 0; start < 2; start++) { // the second finds intact files
+            confirmationsAsked.clear();
+            cluster.start(victim);
+            await("two attempts", () -> Collections.frequency(confirmationsAsked, victim) >= 2);
+            assertThat(cluster.node(victim).missingEntries()).isPresent();
+            assertThat(cluster.node(victim).leader()).isEmpty();
+            cluster.stop(victim);
+        }
+
+        lost = (_, _) -> false;
+        cluster.start(victim);
+        awaitVoters();
+        assertThat(Files.exists(file.resolveSibling("votes.quarantined"))).isEqualTo(name.equals("votes"));
+        cluster.stop(cluster.awaitLeader());
+        cluster.submit("its vote counts again");
+    }
+
+    @Test
+    void membersThatAllLostTheirVotesElectALeaderOnceAnOperatorAllowsIt() throws Exception {
+        cluster.close();
+        for (String id : cluster.ids()) {
+            Files.delete(cluster.groupDirectory(id).resolve("votes"));
+            assertThat(cluster.start(id).missingEntries()).isPresent();
+            cluster.stop(id);
+            Files.delete(cluster.groupDirectory(id).resolve("promised"));
+        }
+        for (String id : cluster.ids()) {
+            cluster.start(id);
+        }
+
+        cluster.submit("late");
+        awaitVoters();
+        assertThat(cluster.state("n1").texts()).containsExactly("early", "late");
     }
 
     enum Harm {

@@ -393,8 +393,8 @@ class RaftGroupNodeTest {
     }
 
     @Test
-    void aLogBesideAnEmptiedVoteIsRefused() throws Exception {
-        try (LoopbackCluster cluster = LoopbackCluster.started(directory, 3)) {
+    void aSingleNodeRefusesALogBesideAnEmptiedVote() throws Exception {
+        try (LoopbackCluster cluster = LoopbackCluster.started(directory, 1)) {
             cluster.submit("x");
             cluster.awaitEqual();
             cluster.stop("n1");

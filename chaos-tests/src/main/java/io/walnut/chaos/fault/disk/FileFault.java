@@ -16,8 +16,7 @@ import java.util.Optional;
 import java.util.Random;
 
 /**
- * Kills a node, damages one of its files and starts it again. The node must repair its log and snapshots by itself. With a damaged
- * vote it may refuse to start, so healing then empties its data directory.
+ * Kills a node, damages one of its files and starts it again. The node must recover by itself.
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
@@ -73,11 +72,7 @@ public final class FileFault extends NamedFault {
     @Override
     public void heal(Cluster cluster) throws IOException, InterruptedException {
         if (hit.isPresent()) {
-            if (files == NodeFiles.VOTES) {
-                Rebuild.of(cluster, hit.get());
-            } else {
-                Wholeness.await(cluster);
-            }
+            Wholeness.await(cluster);
             hit = Optional.empty();
         }
     }

@@ -16,8 +16,8 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Restores a node that has lost data that it had acknowledged: the other nodes send it everything again. A node with damaged
- * files is given an empty directory first, as the manual tells operators to do; a node with an older state keeps that.
+ * Restores a node that has lost data that it had acknowledged: the other nodes send it everything again. A node that has lost
+ * its disk starts with an empty directory; a node with an older state keeps that.
  */
 final class Rebuild {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);

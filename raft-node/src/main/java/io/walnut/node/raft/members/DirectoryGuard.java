@@ -7,6 +7,7 @@ import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.PromiseKeeper;
 import io.walnut.node.raft.vote.StartRefusedException;
+import io.walnut.node.raft.vote.VoteStore;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
@@ -86,8 +87,10 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
             }
             warnings.warn(directory + ": " + found);
             PromiseKeeper.forfeitVote(directory);
+            division.getRaftLog().persistMetadata(VoteStore.unknownVote(last.getTerm()));
         }
-        blank = empty || term < last.getTerm();
+        blank = empty
+                || (VoteStore.isUnknown(division.getRaftLog().loadMetadata()) && PromiseKeeper.hasForfeited(directory));
         promises.standOnlyIf(() -> view.own().voters().contains(view.self));
         promises.abstainWhile(() -> empty && blank && !mayFound()
                 ? Optional.of(

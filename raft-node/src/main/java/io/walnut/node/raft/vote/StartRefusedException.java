@@ -35,6 +35,7 @@ public final class StartRefusedException extends IOException {
     }
 
     private final Reason reason;
+    private final String finding;
 
     /**
      * Creates an exception whose message also says what the operator can do.
@@ -45,6 +46,7 @@ public final class StartRefusedException extends IOException {
     public StartRefusedException(Reason reason, Path where, String found) {
         super(where + ": " + found + ". Refusing to start: " + whatToDo(reason));
         this.reason = reason;
+        this.finding = where + ": " + found;
     }
 
     private static String whatToDo(Reason reason) {
@@ -69,5 +71,10 @@ public final class StartRefusedException extends IOException {
     /** Returns what is wrong with the directory. */
     public Reason reason() {
         return reason;
+    }
+
+    /** Returns the message without the refusal and the advice. */
+    String finding() {
+        return finding;
     }
 }

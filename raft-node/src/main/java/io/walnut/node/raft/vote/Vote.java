@@ -9,6 +9,9 @@ package io.walnut.node.raft.vote;
 record Vote(long term, String votedFor) {
     static final Vote NONE = new Vote(0, "");
 
+    /** Stands for a vote that may have been given to anybody. No member has this id. */
+    static final String UNKNOWN = "?";
+
     @Override
     public String toString() {
         return "term " + term + (votedFor.isEmpty() ? " (no vote)" : " (vote for " + votedFor + ")");

@@ -4,6 +4,7 @@ import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -36,6 +37,8 @@ import org.slf4j.LoggerFactory;
  *   missing   default            not empty  refused: VOTE_LOST
  *   missing   other              any        refused: VOTE_TWIN_MISSING
  * </pre>
+ *
+ * <p>A member that others can help is refused only for a foreign directory: see {@link #recover}.
  *
  * <p>Not thread-safe, except for {@link #takeFailure}: Ratis calls the rest with its server lock held.
  */
@@ -82,6 +85,43 @@ public final class VoteStore {
         }
         DurableFiles.syncDirectory(store.metaDirectory);
         return store;
+    }
+
+    /**
+     * Replaces copies that {@link #open} would refuse as lost, damaged or contradictory. The member gives up its vote until it has
+     * caught up with a leader, and continues in the latest term that either copy shows, with an unknown vote. Can be repeated after
+     * a crash. Not for the only voter of a group, which would wait forever.
+     */
+    public static void recover(
+            Path groupDirectory, UUID groupId, String peerId, RaftStorageMetadataFile meta, boolean logIsEmpty)
+            throws IOException {
+        Path file = groupDirectory.resolve(FILE_NAME);
+        Vote found = vote(meta.getMetadata());
+        VoteTwin twin = null;
+        try {
+            twin = readTwin(file);
+            var _ = decide(groupDirectory, groupId, peerId, found, twin, logIsEmpty);
+        } catch (StartRefusedException e) {
+            if (e.reason() == Reason.FOREIGN_DIRECTORY || e.reason() == Reason.NEWER_FORMAT) {
+                throw e;
+            }
+            LOG.error("{}; this node does not vote until it has caught up with a leader", e.finding());
+            PromiseKeeper.forfeitVote(groupDirectory);
+            if (e.reason() == Reason.VOTE_TWIN_CORRUPT) {
+                Files.copy(file, file.resolveSibling(FILE_NAME + ".quarantined"), StandardCopyOption.REPLACE_EXISTING);
+            }
+            long term = Math.max(found.term(), twin == null ? 0 : twin.current().term());
+            new VoteStore(groupDirectory, groupId, peerId, meta, found).persist(new Vote(term, Vote.UNKNOWN));
+        }
+    }
+
+    /** Returns what a member stores that has been in this term, but does not know whom it voted for. */
+    public static RaftStorageMetadata unknownVote(long term) {
+        return RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf(Vote.UNKNOWN));
+    }
+
+    public static boolean isUnknown(RaftStorageMetadata metadata) {
+        return vote(metadata).votedFor().equals(Vote.UNKNOWN);
     }
 
     /** Returns the vote to continue with, as in the table above. Package-private so that a test can check every row. */
