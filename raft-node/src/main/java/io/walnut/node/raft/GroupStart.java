@@ -104,8 +104,7 @@ final class GroupStart {
         try {
             RaftServer.Division division = server.getDivision(groupId);
             stateMachine.onChange(new CommitMarks(division, timer)::applied);
-            members.attach(division);
-            options.guard().admit(members::contacts);
+            members.attach(division, options.guard());
             server.start();
             if (!(division.getRaftLog() instanceof WalRaftLog) && !WalnutStateMachine.usesStockLog()) {
                 throw new IllegalStateException("the division runs on "
@@ -162,7 +161,7 @@ final class GroupStart {
             Membership members) {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
-        interceptors.addAll(members.interceptors());
+        interceptors.addAll(members.interceptors(options.guard()));
         interceptors.add(AccessSurvey.answers(options.guard()));
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();

@@ -17,6 +17,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,7 @@ public final class Guard implements AutoCloseable {
     final InstantSource clock;
     private final String nodeId;
     private volatile Supplier<List<String>> members;
+    private volatile Predicate<String> newcomers = _ -> false;
     private final @Nullable Reloading<Certificates> certificates;
     private final @Nullable Reloading<AccessRules> rules;
     private final AccessCopies copies;
@@ -256,9 +258,14 @@ public final class Guard implements AutoCloseable {
                 this, certified, authorization.substring(BEARER.length()).strip());
     }
 
-    /** Takes the ids of the members from the running group instead of the configuration. */
-    public void admit(Supplier<List<String>> current) {
+    /**
+     * Takes the ids of the members from the running group instead of the configuration.
+     *
+     * @param mayHaveJoined accepts further nodes that may connect with their certificate. The group must check their requests
+     */
+    public void admit(Supplier<List<String>> current, Predicate<String> mayHaveJoined) {
         members = current;
+        newcomers = mayHaveJoined;
     }
 
     /** Throws unless the owner of a certificate is the member with this id. */
@@ -266,11 +273,17 @@ public final class Guard implements AutoCloseable {
         if (usesTls()) {
             Certificates.requireNode(certified, id);
             rules().requireNotRevoked(new Principal(Principal.Role.PEER, id));
-            if (!members.get().contains(id)) {
-                throw new RefusedException(
-                        certified, RefusedException.quoted(id) + " is not a member; expected one of " + members.get());
+            if (!members.get().contains(id) && !newcomers.test(id)) {
+                throw notAMember(id);
             }
         }
+    }
+
+    /** Returns the refusal of a node that has proved its id. */
+    public RefusedException notAMember(String id) {
+        return new RefusedException(
+                new Principal(Principal.Role.PEER, id),
+                RefusedException.quoted(id) + " is not a member; expected one of " + members.get());
     }
 
     /** Records a refusal, and returns the message for the caller. */

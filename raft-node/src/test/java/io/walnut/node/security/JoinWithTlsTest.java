@@ -1,16 +1,18 @@
 package io.walnut.node.security;
 
 import static io.walnut.node.raft.LoopbackCluster.await;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.walnut.client.ClusterMembers;
+import io.walnut.client.ClusterStatus;
+import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.Node;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,29 +37,43 @@ class JoinWithTlsTest {
     }
 
     @Test
-    @Tag("slow")
-    void aMemberThatMissedAJoinAcceptsTheNewMemberOnceItsFileListsIt(@TempDir Path directory) throws Exception {
-        try (SecureCluster cluster = new SecureCluster(directory, 3, "{}");
+    void aMemberThatMissedAJoinElectsTheNewMemberButTellsAStrangerNothing(@TempDir Path directory) throws Exception {
+        try (SecureCluster cluster = new SecureCluster(directory, 5, "{}");
                 Walnut walnut = cluster.client(cluster.issue("admin:root")).build()) {
-            List<Node> nodes = startAll(cluster, 3);
-            ClusterMembers members = new ClusterMembers(walnut);
-            members.addLearner(ClusterMembers.Node.parse(address(cluster, 2)));
-            await("n2 is ready", () -> nodes.get(1).health().ready());
-            nodes.get(1).close();
-            members.add(ClusterMembers.Node.parse(address(cluster, 3)));
-            await("n3 votes", () -> members.list().stream().noneMatch(ClusterMembers.Member::isUnderWay));
-            nodes.getFirst().close();
-
-            try (Node _ = start(cluster, 2, "always", address(cluster, 1))) {
-                await("the advice", () -> nodes.getLast().health().reason().contains("according to n2"));
+            String founders = String.join(",", address(cluster, 1), address(cluster, 2), address(cluster, 3));
+            List<Node> nodes = new ArrayList<>();
+            for (int n = 1; n <= 3; n++) {
+                nodes.add(start(cluster, n, "never", founders));
             }
-            start(cluster, 2, "always", address(cluster, 3));
             await(
-                    "n2 knows n3",
-                    () -> walnut.statusAsync("127.0.0.1:" + cluster.port(2, "client"))
-                            .handle((status, _) ->
-                                    status != null && status.members().size() == 3)
-                            .join());
+                    "a cluster",
+                    () -> nodes.stream().allMatch(node -> node.health().ready()));
+            nodes.get(1).close();
+            ClusterMembers members = new ClusterMembers(walnut);
+            Node newcomer = start(cluster, 4, "always", founders);
+            members.replace("n3", ClusterMembers.Node.parse(address(cluster, 4)));
+            await(
+                    "n4 has replaced n3",
+                    () -> members.list().size() == 3 && newcomer.health().ready());
+            walnut.createLog("missed");
+            nodes.getLast().close();
+            nodes.getFirst().close();
+            newcomer.close();
+
+            Node behind = start(cluster, 2, "always", founders);
+            try (Node stranger = start(cluster, 5, "always", address(cluster, 2))) {
+                cluster.awaitAudit(2, "'n5' is not a member");
+                await("its reason", () -> stranger.health().reason().contains("not a member"));
+                assertThat(walnut.status("127.0.0.1:" + cluster.port(5, "client"))
+                                .members())
+                        .extracting(ClusterStatus.Member::id)
+                        .containsExactly("n2");
+            }
+
+            start(cluster, 4, "always", founders);
+            await("n2 is ready", () -> behind.health().ready());
+            assertThat(walnut.append("missed", Record.of(new byte[1])).firstOffset())
+                    .isZero();
         }
     }
 

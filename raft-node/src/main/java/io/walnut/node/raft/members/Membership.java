@@ -7,6 +7,7 @@ import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.security.Guard;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -76,11 +77,6 @@ public final class Membership {
         return view.find(id).map(Member::clientAddress).filter(address -> !address.isEmpty());
     }
 
-    /** Returns the ids of the nodes that may connect to the peer port. */
-    public List<String> contacts() {
-        return view.contacts();
-    }
-
     /** Says why this node should get no clients because of its place in the group. */
     public Optional<String> trouble() {
         return search.trouble()
@@ -133,12 +129,15 @@ public final class Membership {
         return guard;
     }
 
-    public List<PeerCall.Interceptor> interceptors() {
-        return List.of(PeerRequests.serve(Report.REQUEST, (_, _) -> report().encode()), guard);
+    public List<PeerCall.Interceptor> interceptors(Guard security) {
+        return List.of(
+                new Newcomers(view, security), PeerRequests.serve(Report.REQUEST, (_, _) -> report().encode()), guard);
     }
 
-    public void attach(RaftServer.Division division) {
+    /** From now on, the group decides which nodes may connect to the peer port. */
+    public void attach(RaftServer.Division division, Guard security) {
         view.attach(division);
+        security.admit(view::contacts, new Newcomers(view, security)::mayConnect);
     }
 
     /**

@@ -87,7 +87,7 @@ final class Search {
         if (view.leader().isEmpty() && !refusing.isEmpty()) {
             return Optional.of("this node is not a member according to " + String.join(", ", refusing)
                     + "; if it was removed or never added, add it with 'walnut cluster add' or stop it."
-                    + " If a node has only missed its joining, restart that node with this one in cluster.peers");
+                    + " A node that has only missed its joining accepts it once a majority of the voters runs");
         }
         return Optional.ofNullable(unreachable);
     }

@@ -56,11 +56,10 @@ record Survey(Map<String, Report> reports, Map<String, String> failures) {
         return failure.contains("is not the greeting") || failure.contains("does not know this request");
     }
 
-    /** Returns the nodes that have refused the connection, as those with TLS do unless they know the caller as a member. */
+    /** Returns the nodes that have refused this one, as those with TLS do unless they know the caller as a member. */
     List<String> turnedAwayBy() {
         return failures.entrySet().stream()
-                .filter(each ->
-                        each.getValue().startsWith("refused") && each.getValue().contains("is not a member"))
+                .filter(each -> each.getValue().contains("is not a member"))
                 .map(Map.Entry::getKey)
                 .toList();
     }
