@@ -141,6 +141,26 @@ class PeerRepairTest {
         assertThat(cluster.run(StorageCommand.Damage::new).exitCode()).isZero();
     }
 
+    @Test
+    @Tag("slow")
+    void aMemberThatCannotRepairAnEntryVotesOnlyOnceASnapshotCoversIt() throws Exception {
+        cluster.settle();
+        Path snapshots = cluster.group(1).resolve("snapshots");
+        Path aside = Files.move(snapshots, directory.resolve("aside"));
+        Files.createFile(snapshots);
+        for (int n = 1; n <= 3; n++) {
+            record(n, 25).flip();
+        }
+        var _ = cluster.storage().scrub();
+        assertThat(cluster.member(1).damagedPlaces()).isPositive();
+        assertThat(cluster.member(1).missingEntries()).isPresent();
+
+        Files.delete(snapshots);
+        Files.move(aside, snapshots);
+        Members.await("its vote", () -> cluster.member(1).missingEntries().isEmpty());
+        assertThat(cluster.member(1).damagedPlaces()).isPositive();
+    }
+
     private void awaitLost() throws InterruptedException {
         Members.await(
                 "all know of the loss",

@@ -168,6 +168,7 @@ final class RepairRound {
         private final OffsetRanges.Builder missing = new OffsetRanges.Builder();
         private final List<WalRecord> configurations = new ArrayList<>();
         private long fetched;
+        private long givenUp;
 
         Rewrite(Part part) {
             this.lsns = part.lsns();
@@ -186,16 +187,37 @@ final class RepairRound {
                 for (WalRecord configuration : configurations) {
                     store.entries().restored(configuration);
                 }
-                damage.narrow(lsns.from(), end.getAsLong(), missing.build());
+                OffsetRanges lacking = missing.build();
+                damage.narrow(lsns.from(), end.getAsLong(), lacking);
                 repaired += fetched;
                 changed = true;
-                LOG.info(
-                        "node={} repaired lsn={}..{} fetched={} missing={}",
-                        store.division().getId(),
+                log(end.getAsLong(), lacking.offsets());
+            }
+        }
+
+        /** Only a segment that lacks nothing is called repaired. */
+        private void log(long end, long lacking) {
+            var id = store.division().getId();
+            if (lacking > 0) {
+                LOG.warn(
+                        "node={} still lacks entries lsn={}..{} fetched={} missing={}",
+                        id,
                         lsns.from(),
-                        end.getAsLong(),
+                        end,
                         fetched,
-                        missing.build().offsets());
+                        lacking);
+            } else if (givenUp > 0) {
+                LOG.warn(
+                        "node={} accepted a loss lsn={}..{} fetched={} lost={}",
+                        id,
+                        lsns.from(),
+                        end,
+                        fetched,
+                        givenUp);
+            } else if (fetched > 0) {
+                LOG.info("node={} repaired lsn={}..{} fetched={}", id, lsns.from(), end, fetched);
+            } else {
+                LOG.info("node={} rewrote lsn={}..{} from its own entries", id, lsns.from(), end);
             }
         }
 
@@ -220,7 +242,11 @@ final class RepairRound {
                 }
                 WalRecord copy = substitute(fetch, index);
                 if (copy != null) {
-                    fetched += copy.tag() == EntryTag.ACCEPTED_LOSS ? 0 : 1;
+                    if (copy.tag() == EntryTag.ACCEPTED_LOSS) {
+                        givenUp++;
+                    } else {
+                        fetched++;
+                    }
                     if (StoredEntries.isConfiguration(copy)) {
                         configurations.add(copy);
                     }

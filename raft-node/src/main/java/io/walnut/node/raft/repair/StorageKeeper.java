@@ -74,8 +74,9 @@ public final class StorageKeeper {
     }
 
     /**
-     * Says why this member must not vote now. Damage in applied entries counts only until a repair has been tried: Raft no longer needs
-     * them, and one record that is lost everywhere must not stop all elections.
+     * Says why this member must not vote now. Its Raft log must be whole. Damage in entries that a snapshot covers counts only until a
+     * repair has been tried: Raft no longer needs them, and one record that is lost everywhere must not stop all
+     * elections.
      */
     public Optional<String> whyAbstain() {
         Chores now = chores;
@@ -83,7 +84,8 @@ public final class StorageKeeper {
                 && damage.isRepairable()
                 && (now == null
                         || now.tried != damage.findings()
-                        || damage.firstFrom(now.store.applied() + 1) != Long.MAX_VALUE);
+                        || damage.firstFrom(Math.min(now.store.snapshotIndex(), now.store.applied()) + 1)
+                                != Long.MAX_VALUE);
         return abstains
                 ? Optional.of(
                         "this node has damaged entries; it does not vote until it has fetched them from another member")
