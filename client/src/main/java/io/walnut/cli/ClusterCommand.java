@@ -3,6 +3,7 @@ package io.walnut.cli;
 import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -49,7 +50,7 @@ final class ClusterCommand implements Runnable {
             name = "status",
             mixinStandardHelpOptions = true,
             description = {
-                "Ask each member for its role, its progress and the state of its disk.",
+                "Ask each member for its role, its progress and the state of its disk, and show its alarms.",
                 "Exit code 4: no member that answered is the leader."
             })
     static final class Status implements Callable<Integer>, PrintingCommand {
@@ -107,6 +108,9 @@ final class ClusterCommand implements Runnable {
                         + (seen.leaderId().isEmpty() ? "unknown" : seen.leaderId()));
             }
             client.output.print(terminal, COLUMNS, rows);
+            if (client.output == Output.TABLE) {
+                printAlarms(seen);
+            }
             List<String> failures = rows.stream()
                     .filter(row -> "unreachable".equals(row.get("role")))
                     .map(row -> String.valueOf(row.get("error")))
@@ -125,12 +129,24 @@ final class ClusterCommand implements Runnable {
             return rows.stream().anyMatch(row -> "leader".equals(row.get("role"))) ? ExitCode.OK : ExitCode.UNAVAILABLE;
         }
 
+        /** Below the table, so that its columns stay where scripts expect them. */
+        private void printAlarms(ClusterStatus seen) throws IOException {
+            List<String> alarms = seen.members().stream()
+                    .flatMap(member -> member.alarms().stream().map(kind -> member.id() + " " + kind))
+                    .toList();
+            if (!alarms.isEmpty()) {
+                terminal.print(Printable.of("alarms: " + String.join(", ", alarms)) + "; see 'walnut alarm ls'");
+                terminal.flush();
+            }
+        }
+
         private static Map<String, @Nullable Object> row(
                 MemberSurvey survey, String clusterId, ClusterStatus.Member member) {
             Map<String, @Nullable Object> row = new LinkedHashMap<>();
             // No column of the table: the line above it has the id.
             row.put("cluster", clusterId);
             COLUMNS.forEach(column -> row.put(column, null));
+            row.put("alarms", member.alarms());
             row.put("node", member.id());
             row.put("address", member.clientAddress());
             ClusterStatus own = survey.answerOf(member);

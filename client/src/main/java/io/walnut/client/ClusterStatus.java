@@ -129,8 +129,19 @@ public record ClusterStatus(
      * A member of the cluster.
      *
      * @param matchIndex index of the newest entry known to be on its disk; 0 if the node that answered is not the leader
+     * @param alarms the kinds of its {@linkplain Alarms alarms} that are active and not cleared
      */
-    public record Member(String id, String clientAddress, String peerAddress, String role, long matchIndex) {}
+    public record Member(
+            String id, String clientAddress, String peerAddress, String role, long matchIndex, List<String> alarms) {
+        public Member {
+            alarms = List.copyOf(alarms);
+        }
+
+        /** A member without alarms. */
+        public Member(String id, String clientAddress, String peerAddress, String role, long matchIndex) {
+            this(id, clientAddress, peerAddress, role, matchIndex, List.of());
+        }
+    }
 
     /**
      * The use of a node's disk, measured once a second.
@@ -163,7 +174,12 @@ public record ClusterStatus(
                 Instant.ofEpochMilli(status.getStartedMs()),
                 status.getMembersList().stream()
                         .map(m -> new Member(
-                                m.getId(), m.getClientAddress(), m.getPeerAddress(), m.getRole(), m.getMatchIndex()))
+                                m.getId(),
+                                m.getClientAddress(),
+                                m.getPeerAddress(),
+                                m.getRole(),
+                                m.getMatchIndex(),
+                                m.getAlarmsList()))
                         .toList(),
                 status.getStorageSlow(),
                 status.getNotReady(),

@@ -8,6 +8,7 @@ import io.walnut.protocol.v1.Member;
 import io.walnut.protocol.v1.StatusResponse;
 import io.walnut.wal.logs.LogIndex;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
@@ -56,9 +57,17 @@ final class StatusAnswer {
                     .setClientAddress(member.clientAddress())
                     .setPeerAddress(member.peerAddress())
                     .setRole(role)
+                    .addAllAlarms(activeAlarms(group, member.id()))
                     .setMatchIndex(atLeastZero(matches.getOrDefault(member.id(), 0L))));
         }
         return response.build();
+    }
+
+    private static List<String> activeAlarms(RaftGroupNode group, String id) {
+        return group.alarms().board().active().stream()
+                .filter(alarm -> alarm.node().equals(id))
+                .map(alarm -> alarm.kind().toString())
+                .toList();
     }
 
     private static String roleOfVoter(String id, RaftStatus status) {
