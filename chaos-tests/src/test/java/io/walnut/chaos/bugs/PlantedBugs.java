@@ -226,6 +226,16 @@ final class PlantedBugs {
                 bug("repair-takes-any-copy", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.repair.OfferTest")),
                 bug("damaged-member-votes", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.DamagedTailTest")),
                 bug("cleaner-drops-live-entries", suite("raft-node", "io.walnut.node.CleanerTest")),
+                bug("hung-leader-stays", FaultClass.HUNG_DISK, suite("raft-node", "io.walnut.node.raft.SickDiskTest")),
+                bug(
+                        "stop-without-handover",
+                        FaultClass.ROLLING_RESTART,
+                        suite("raft-node", "io.walnut.node.OrderlyStopTest")),
+                bug(
+                        "newer-format-taken-for-damage",
+                        FaultClass.UPGRADE,
+                        suite("raft-node", "io.walnut.node.raft.vote.RaftMetaTest")),
+                bug("alarms-stay-at-the-leader", suite("raft-node", "io.walnut.node.AlarmsTest")),
                 bug("full-disk-acknowledged", DISK_FULL, raftLog),
                 bug("async-flush", SYNC_ERROR, raftLog),
                 bug(
