@@ -238,6 +238,10 @@ class FullDiskTest {
         for (Path file2 : ballast) {
             Files.delete(file2);
         }
+        long begin = System.nanoTime();
+        walnut.append(CONSUMED, Record.of(new byte[1]));
+        System.out.println(
+                nodes.size() + " full disks: appends resumed after " + (System.nanoTime() - begin) / 1_000_000 + " ms");
         append(LINES, 0);
         assertEverywhere();
     }
