@@ -104,9 +104,14 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
     }
 
     @Override
-    public synchronized void start(Node node) throws IOException {
+    public void start(Node node) throws IOException {
+        start(node, Map.of());
+    }
+
+    synchronized void start(Node node, Map<String, String> variables) throws IOException {
         if (!local.running(node.id())) {
             Map<String, String> environment = new HashMap<>(NodeSettings.environment(nodes.size()));
+            environment.putAll(variables);
             if (!clocks.isEmpty()) {
                 environment.putAll(WallClock.environment(clock(local.node(node.id()))));
             }

@@ -45,7 +45,8 @@ public final class Faults {
                         LimitFault.all(),
                         TrafficFault.all(),
                         ClockFault.all(),
-                        MembershipFault.all())
+                        MembershipFault.all(),
+                        UpgradeFault.all())
                 .flatMap(List::stream)
                 .toList();
     }

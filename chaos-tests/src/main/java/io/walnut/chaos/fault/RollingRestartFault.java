@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 
-/** Restarts all nodes one after another, like an upgrade to a new version. */
+/** Restarts all nodes one after another. */
 final class RollingRestartFault extends NamedFault {
     /** How long to wait until a restarted node knows the leader; after that the next node is restarted in any case. */
     private static final Duration PATIENCE = Duration.ofSeconds(20);

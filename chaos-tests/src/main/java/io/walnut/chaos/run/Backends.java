@@ -4,6 +4,7 @@ import io.walnut.chaos.cluster.Backend;
 import io.walnut.chaos.cluster.ContainerCluster;
 import io.walnut.chaos.cluster.NamespaceCluster;
 import io.walnut.chaos.cluster.ProcessCluster;
+import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.chaos.sim.InProcessCluster;
 import java.util.List;
 
@@ -13,7 +14,8 @@ public final class Backends {
             new ProcessCluster.Kind(),
             new NamespaceCluster.Kind(),
             new ContainerCluster.Kind(),
-            new InProcessCluster.Kind());
+            new InProcessCluster.Kind(),
+            new UpgradeCluster.Kind());
 
     private Backends() {}
 

@@ -1,7 +1,7 @@
 package io.walnut.chaos.process;
 
-import io.walnut.cli.storage.ClusterHash;
 import io.walnut.chaos.Await;
+import io.walnut.cli.storage.ClusterHash;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;

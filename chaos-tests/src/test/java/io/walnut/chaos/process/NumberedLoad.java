@@ -1,8 +1,5 @@
 package io.walnut.chaos.process;
 
-import io.walnut.node.local.NodeLayout;
-import java.util.stream.LongStream;
-import java.util.List;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -12,11 +9,15 @@ import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
+import io.walnut.node.local.NodeLayout;
 import java.time.Duration;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.HdrHistogram.Recorder;
 
 /** Appends records that hold their own offset to a log of its own, one after the other, and measures how long each takes. */
@@ -38,13 +39,15 @@ final class NumberedLoad implements AutoCloseable {
         this.walnut = walnut;
         walnut.createLogIfAbsent(LOG);
         acknowledged.set(walnut.describe(LOG).endOffset());
-        running = CompletableFuture.runAsync(() -> append(pause), Thread.ofPlatform().daemon()::start);
+        running = CompletableFuture.runAsync(
+                () -> append(pause), Thread.ofPlatform().daemon()::start);
     }
 
     private void append(Duration pause) {
         while (!stopping) {
             long begin = System.nanoTime();
-            long offset = walnut.append(LOG, Record.of(acknowledged.toString().getBytes(UTF_8))).firstOffset();
+            long offset = walnut.append(LOG, Record.of(acknowledged.toString().getBytes(UTF_8)))
+                    .firstOffset();
             micros.recordValue((System.nanoTime() - begin) / 1000);
             assertThat(offset).as("the offset of an append").isEqualTo(acknowledged.getAndIncrement());
             LockSupport.parkNanos(pause.toNanos());
@@ -71,10 +74,13 @@ final class NumberedLoad implements AutoCloseable {
     /** Stops. Fails if an append has failed, or if one of the nodes does not have each record once and in order. */
     void verifyAt(List<NodeLayout> nodes) {
         close();
-        List<String> expected = LongStream.range(0, acknowledged()).mapToObj(Long::toString).toList();
+        List<String> expected =
+                LongStream.range(0, acknowledged()).mapToObj(Long::toString).toList();
         assertThat(walnut.describe(LOG).endOffset()).isPositive().isEqualTo(expected.size());
         for (NodeLayout node : nodes) {
-            assertThat(LogContent.at(walnut, node, LOG, expected.size())).as(node.id()).isEqualTo(expected);
+            assertThat(LogContent.at(walnut, node, LOG, expected.size()))
+                    .as(node.id())
+                    .isEqualTo(expected);
         }
         System.out.println(expected.size() + " appends, none failed; the slowest took "
                 + micros.getIntervalHistogram().getMaxValue() / 1000 + " ms");
@@ -108,6 +114,16 @@ final class NumberedLoad implements AutoCloseable {
             for (long bytes = 0; bytes < mebibytes << 20; bytes += value.length) {
                 appender.add(value);
             }
+        }
+    }
+
+    /** Lengthens the Raft log cheaply, by trims of that other log which remove nothing. */
+    static void makeEntries(Walnut walnut, int entries) {
+        for (int made = 0; made < entries; made += 100) {
+            Stream.generate(() -> walnut.trimAsync("bulk", 0))
+                    .limit(100)
+                    .toList()
+                    .forEach(CompletableFuture::join);
         }
     }
 

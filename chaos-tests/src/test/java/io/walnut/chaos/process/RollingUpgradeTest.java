@@ -1,10 +1,11 @@
 package io.walnut.chaos.process;
 
-import java.time.Duration;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.chaos.Await;
+import io.walnut.chaos.OldVersion;
+import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.cli.explain.ClusterView;
 import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.cli.explain.Plans;
@@ -17,28 +18,32 @@ import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restarts three processes one by one under load. */
 @Tag("slow")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 class RollingUpgradeTest {
-    /** The commit that brought version 1 of the peer protocol. It is built from the history, unless {@code walnut.old-checkout} names a build. */
-    private static final String OLD = "e45f45a";
-
     @TempDir
     Path directory;
+
+    private interface Start {
+        void node(String id) throws IOException;
+    }
 
     private LocalCluster create() throws IOException {
         return LocalCluster.create(directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3));
     }
 
-    private static void roll(LocalCluster cluster, NumberedLoad load) throws Exception {
+    private static void roll(LocalCluster cluster, NumberedLoad load, Start start) throws Exception {
         for (NodeLayout node : cluster.nodes()) {
             load.awaitMore(100);
             long begin = System.nanoTime();
@@ -50,7 +55,7 @@ class RollingUpgradeTest {
                             .orElseThrow())
                     .endsWith("stopped");
             load.awaitMore(100); // with the second node down, this takes an old and a new one
-            cluster.start(node.id());
+            start.node(node.id());
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
         }
     }
@@ -60,9 +65,10 @@ class RollingUpgradeTest {
         try (LocalCluster cluster = create()) {
             cluster.start();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
-            try (Walnut client = Walnut.connect(cluster.endpoints()); NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
+            try (Walnut client = Walnut.connect(cluster.endpoints());
+                    NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
                 for (int round = 0; round < 10; round++) {
-                    roll(cluster, load);
+                    roll(cluster, load, cluster::start);
                 }
                 load.verifyAt(cluster.nodes());
             }
@@ -71,15 +77,10 @@ class RollingUpgradeTest {
 
     @Test
     void aRollingUpgradeFailsNoAppend() throws Exception {
-        String old = oldClassPath();
-        try (LocalCluster cluster = create();
+        LocalCluster cluster = create();
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
                 Walnut walnut = LogContent.connect(cluster)) {
-            String current = System.setProperty("java.class.path", old);
-            try {
-                cluster.start();
-            } finally {
-                System.setProperty("java.class.path", current);
-            }
+            versions.startAll();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
             Alarms alarms = new Alarms(walnut.admin());
             assertThatThrownBy(alarms::list, "the old version has no alarms").isInstanceOf(WalnutException.class);
@@ -87,46 +88,53 @@ class RollingUpgradeTest {
                 ClusterView view = ClusterView.of(MemberSurvey.of(walnut, cluster.endpoints()), walnut.status());
                 return Plans.upgrade(view, view, LogIndex.VERSION).ok();
             });
-            try (Walnut client = Walnut.connect(cluster.endpoints()); NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
-                roll(cluster, load);
+            try (Walnut client = Walnut.connect(cluster.endpoints());
+                    NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
+                roll(cluster, load, id -> upgrade(versions, id));
                 load.verifyAt(cluster.nodes());
             }
             Await.until("no alarm is left", () -> alarms.list().isEmpty());
         }
     }
 
-    private String oldClassPath() throws Exception {
-        Path checkout = Path.of(System.getProperty(
-                "walnut.old-checkout", directory.resolve("old").toString()));
-        if (!Files.exists(checkout)) {
-            run("git", "clone", "--quiet", "--no-checkout", "..", checkout.toString());
-            run("git", "-C", checkout.toString(), "checkout", "--quiet", OLD);
-            Path pom = checkout.resolve("pom.xml"); // that commit has lint warnings
-            Files.writeString(
-                    pom,
-                    Files.readString(pom)
-                            .replace("<arg>-Werror</arg>", "")
-                            .replace(
-                                    "-Xplugin:ErrorProne",
-                                    "-Xplugin:ErrorProne -XepDisableAllChecks -XepAllErrorsAsWarnings")
-                            .replace("NullAway:ERROR", "NullAway:OFF"));
-            run(checkout.resolve("walnut").toString(), "--version");
+    @ParameterizedTest(name = "the leader is old: {0}")
+    @ValueSource(booleans = {true, false})
+    void aFollowerInstallsTheSnapshotOfALeaderOfTheOtherVersion(boolean oldLeader) throws Exception {
+        LocalCluster cluster = LocalCluster.create(
+                directory,
+                LogContent.steadyNodes().with("wal.segment-size", "16MiB").with("snapshot.every", "2s"));
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+                Walnut walnut = LogContent.connect(cluster)) {
+            versions.nodes().stream()
+                    .filter(node -> node.id().equals("n3") == oldLeader)
+                    .forEach(versions::upgrade);
+            versions.startAll();
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+            try (NumberedLoad load = new NumberedLoad(walnut, Duration.ofMillis(20))) {
+                cluster.stop("n3");
+                NumberedLoad.fill(walnut, 20);
+                long missed = walnut.status().commitIndex();
+                Await.until("the others have purged what n3 lacks", Duration.ofMinutes(5), () -> {
+                    NumberedLoad.makeEntries(walnut, 500);
+                    return Stream.of("n1", "n2")
+                            .allMatch(id ->
+                                    walnut.status(cluster.node(id).endpoint()).walStartLsn() > missed);
+                });
+
+                versions.startAll();
+                cluster.awaitReady(LocalCluster.START_TIMEOUT);
+                load.verifyAt(cluster.nodes());
+            }
+            assertThat(cluster.node("n3").outputFile()).content().contains("adopted its segments");
+            long bulk = walnut.describe("bulk").endOffset();
+            assertThat(LogContent.at(walnut, cluster.node("n3"), "bulk", bulk).equals(LogContent.of(walnut, "bulk")))
+                    .as("n3 has the records of the snapshot")
+                    .isTrue();
         }
-        return checkout.resolve("deploy/target/walnut-0.1.0-SNAPSHOT/lib") + "/*";
     }
 
-    private void run(String... command) throws Exception {
-        Path output = directory.resolve("output");
-        Process process = new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(output.toFile())
-                .start();
-        try {
-            assertThat(process.waitFor(15, TimeUnit.MINUTES) && process.exitValue() == 0)
-                    .as("%s succeeds: %s", List.of(command), Files.readString(output))
-                    .isTrue();
-        } finally {
-            process.destroyForcibly();
-        }
+    private static void upgrade(UpgradeCluster versions, String id) throws IOException {
+        versions.old().stream().filter(node -> node.id().equals(id)).forEach(versions::upgrade);
+        versions.startAll();
     }
 }

@@ -31,7 +31,8 @@ class SlowLeaderTest {
             local.start();
             local.awaitReady(LocalCluster.START_TIMEOUT);
             Alarms alarms = new Alarms(walnut.admin());
-            try (Walnut client = Walnut.connect(local.endpoints()); NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
+            try (Walnut client = Walnut.connect(local.endpoints());
+                    NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
                 load.awaitMore(100);
                 try {
                     String sick = fault.begin(cluster, new Random(1)).getFirst();

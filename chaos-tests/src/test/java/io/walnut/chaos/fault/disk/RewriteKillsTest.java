@@ -1,18 +1,18 @@
 package io.walnut.chaos.fault.disk;
 
-import org.junit.jupiter.api.extension.ExtendWith;
-import io.walnut.chaos.process.QuickStart;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ProcessCluster;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.chaos.process.QuickStart;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 

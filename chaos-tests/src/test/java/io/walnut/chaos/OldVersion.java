@@ -1,0 +1,55 @@
+package io.walnut.chaos;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/** The oldest version that can run beside this one. It is built from the history, unless {@code walnut.old-checkout} names a build. */
+public final class OldVersion {
+    /** The commit that brought version 1 of the peer protocol. */
+    private static final String OLD = "e45f45a";
+
+    private OldVersion() {}
+
+    /** Returns the directory with its {@code lib/}. */
+    public static synchronized Path home() throws Exception {
+        Path checkout = Path.of(System.getProperty("walnut.old-checkout", "target/old-version"))
+                .toAbsolutePath();
+        Path home = checkout.resolve("deploy/target/walnut-0.1.0-SNAPSHOT");
+        if (!Files.exists(checkout)) {
+            run("git", "clone", "--quiet", "--no-checkout", "..", checkout.toString());
+            run("git", "-C", checkout.toString(), "checkout", "--quiet", OLD);
+            Path pom = checkout.resolve("pom.xml"); // that commit has lint warnings
+            Files.writeString(
+                    pom,
+                    Files.readString(pom)
+                            .replace("<arg>-Werror</arg>", "")
+                            .replace(
+                                    "-Xplugin:ErrorProne",
+                                    "-Xplugin:ErrorProne -XepDisableAllChecks -XepAllErrorsAsWarnings")
+                            .replace("NullAway:ERROR", "NullAway:OFF"));
+        }
+        if (!Files.exists(home.resolve("lib"))) {
+            run(checkout.resolve("walnut").toString(), "--version");
+        }
+        return home;
+    }
+
+    private static void run(String... command) throws Exception {
+        Path output = Path.of("target", "old-version.log");
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile())
+                .start();
+        try {
+            assertThat(process.waitFor(15, TimeUnit.MINUTES) && process.exitValue() == 0)
+                    .as("%s succeeds: %s", List.of(command), Files.readString(output))
+                    .isTrue();
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+}

@@ -1,0 +1,34 @@
+package io.walnut.chaos.run;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.chaos.OldVersion;
+import io.walnut.chaos.cluster.UpgradeCluster;
+import io.walnut.chaos.fault.Faults;
+import io.walnut.node.local.LocalCluster;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Nodes are upgraded one by one between kills and pauses, and the checker watches. */
+@Tag("slow")
+@Timeout(1800)
+class UpgradeRunTest {
+    private static final long SECONDS = Long.getLong("walnut.seconds", 120);
+    private static final long SEED = Long.getLong("walnut.seed", 1);
+
+    @Test
+    void nothingIsLostWhileTwoVersionsRunTogether(@TempDir Path directory) throws Exception {
+        LocalCluster local = LocalCluster.create(
+                directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3).with("snapshot.every", "5s"));
+        try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.home())) {
+            var faults = Faults.named(List.of("upgrade", "kill-leader", "pause-leader"));
+            PromisedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10));
+            assertThat(cluster.old()).as("nodes that were not upgraded").isEmpty();
+        }
+    }
+}
