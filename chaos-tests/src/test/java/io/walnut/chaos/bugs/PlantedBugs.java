@@ -120,7 +120,7 @@ final class PlantedBugs {
                         DUPLICATE,
                         DIVERGENT,
                         REPLICAS_DIFFER),
-                bug("vote-not-persisted", KILL_MAJORITY, KILLED, Trial.NODE_ENDED),
+                bug("vote-not-persisted", KILL_MAJORITY, KILLED, Trial.DAMAGED),
                 bug(
                         "roll-off-by-one",
                         KILL_MAJORITY,

@@ -1,5 +1,6 @@
 package io.walnut.chaos.bugs;
 
+import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.bugs.PlantedBug.Chaos;
@@ -18,7 +19,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Every planted bug is found by who must find it, and nothing is found where none is planted. Takes an hour or two;
- * {@code -Dwalnut.bug=NAME} takes one bug, {@code -Dwalnut.bugs.file=FILE} keeps what was found.
+ * {@code -Dwalnut.bug=NAME,...} selects bugs, {@code -Dwalnut.bugs.file=FILE} keeps what was found.
  */
 @Tag("slow")
 @Execution(ExecutionMode.SAME_THREAD)
@@ -31,7 +32,7 @@ class PlantedBugsTest {
 
     static Stream<PlantedBug> bugs() {
         return PlantedBugs.all().stream()
-                .filter(bug -> ONLY.isEmpty() || bug.name().equals(ONLY));
+                .filter(bug -> ONLY.isEmpty() || List.of(ONLY.split(",")).contains(bug.name()));
     }
 
     static Stream<Owner> owners() {

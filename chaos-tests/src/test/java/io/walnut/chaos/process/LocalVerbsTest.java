@@ -1,5 +1,7 @@
 package io.walnut.chaos.process;
 
+import java.io.IOException;
+import java.nio.file.StandardCopyOption;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
@@ -92,13 +94,7 @@ class LocalVerbsTest {
             up(cluster, "--port", "" + (PORT + 100)).expect(0);
             assertThat(down(cluster).expect(0).out()).contains("stopped 3 nodes");
             assertThat(down(cluster).expect(0).out()).contains("no node was running");
-            Path votes;
-            try (Stream<Path> files = Files.walk(cluster.resolve("n1"))) {
-                votes = files.filter(file -> file.endsWith("votes")).findFirst().orElseThrow();
-            }
-            byte[] bytes = Files.readAllBytes(votes);
-            bytes[bytes.length / 2] ^= 1;
-            Files.write(votes, bytes);
+            Files.copy(votesOf(cluster, "n2"), votesOf(cluster, "n1"), StandardCopyOption.REPLACE_EXISTING);
 
             Program.Ended started = up(cluster).expect(1);
             started.says(
@@ -118,6 +114,12 @@ class LocalVerbsTest {
             assertThat(cluster.resolve("n1")).doesNotExist();
         } finally {
             down(cluster);
+        }
+    }
+
+    private static Path votesOf(Path cluster, String id) throws IOException {
+        try (Stream<Path> files = Files.walk(cluster.resolve(id))) {
+            return files.filter(file -> file.endsWith("votes")).findFirst().orElseThrow();
         }
     }
 

@@ -1,5 +1,9 @@
 package io.walnut.node.raft;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import java.util.zip.CRC32C;
+import java.nio.ByteOrder;
+import java.nio.ByteBuffer;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -230,6 +234,22 @@ class ForgetfulDiskTest {
         assertThat(Files.exists(file.resolveSibling("votes.quarantined"))).isEqualTo(name.equals("votes"));
         cluster.stop(cluster.awaitLeader());
         cluster.submit("its vote counts again");
+    }
+
+    @Test
+    void aVoteOfANewerVersionIsNotReplacedLikeADamagedOne() throws Exception {
+        String victim = cluster.aFollower();
+        cluster.stop(victim);
+        Path file = cluster.groupDirectory(victim).resolve("votes");
+        byte[] newer = Files.readAllBytes(file);
+        newer[7]++;
+        CRC32C crc = new CRC32C();
+        crc.update(newer, 4, newer.length - 4);
+        ByteBuffer.wrap(newer).order(ByteOrder.LITTLE_ENDIAN).putInt((int) crc.getValue());
+        Files.write(file, newer);
+
+        assertThatThrownBy(() -> cluster.start(victim)).hasMessageContaining("found the newer format");
+        assertThat(file).hasBinaryContent(newer);
     }
 
     @Test

@@ -105,7 +105,7 @@ public final class VoteStore {
             if (e.reason() == Reason.FOREIGN_DIRECTORY || e.reason() == Reason.NEWER_FORMAT) {
                 throw e;
             }
-            LOG.error("{}; this node does not vote until it has caught up with a leader", e.finding());
+            LOG.error("the stored vote cannot be trusted, so this node gives none until it has caught up: {}", e.finding());
             PromiseKeeper.forfeitVote(groupDirectory);
             if (e.reason() == Reason.VOTE_TWIN_CORRUPT) {
                 Files.copy(file, file.resolveSibling(FILE_NAME + ".quarantined"), StandardCopyOption.REPLACE_EXISTING);
