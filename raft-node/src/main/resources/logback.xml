@@ -1,13 +1,17 @@
 <configuration>
-  <conversionRule conversionWord="escaped" class="io.walnut.node.security.EscapedText"/>
   <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
-    <encoder>
-      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSX, UTC} %-5level %logger{0} %escaped%n</pattern>
+    <encoder class="ch.qos.logback.core.encoder.LayoutWrappingEncoder">
+      <layout class="io.walnut.node.logging.LogLine">
+        <format>${WALNUT_LOG_FORMAT:-text}</format>
+      </layout>
     </encoder>
   </appender>
+  <appender name="recent" class="io.walnut.node.logging.RecentLines"/>
   <!-- One line per state change. Ratis and netty tell far more than an operator wants; WALNUT_RAFT_LOG_LEVEL brings it back. -->
   <logger name="io.walnut" level="${WALNUT_LOG_LEVEL:-INFO}"/>
+  <!-- A change of level is logged even if the new level would hide it. -->
+  <logger name="io.walnut.node.logging.LogLevels" level="INFO"/>
   <!-- In a service its connections and leaders are worth a line; on a terminal they would stand between the answers. -->
   <logger name="io.walnut.client" level="${WALNUT_LOG_LEVEL:-WARN}"/>
   <logger name="org.apache.ratis" level="${WALNUT_RAFT_LOG_LEVEL:-ERROR}"/>
@@ -18,6 +22,7 @@
   <!-- And this one each malformed message, which any stranger can send. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerStream" level="ERROR"/>
   <root level="WARN">
+    <appender-ref ref="recent"/>
     <appender-ref ref="stderr"/>
   </root>
 </configuration>
