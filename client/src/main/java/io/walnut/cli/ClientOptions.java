@@ -4,6 +4,8 @@ import io.walnut.cli.context.CredentialOptions;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
@@ -77,7 +79,14 @@ public final class ClientOptions extends OutputOption {
         return connect(terminal, deadline);
     }
 
-    private Walnut connect(Terminal terminal, Duration limit) {
+    /** Returns options with which another command of this process reaches the same cluster, as the same caller. */
+    public List<String> asArguments() {
+        List<String> arguments = new ArrayList<>(List.of("--endpoints=" + endpoints));
+        arguments.addAll(CredentialOptions.asArguments(credentials));
+        return arguments;
+    }
+
+    public Walnut connect(Terminal terminal, Duration limit) {
         try {
             return CredentialOptions.apply(credentials, terminal.connect().apply(endpoints, limit))
                     .build();

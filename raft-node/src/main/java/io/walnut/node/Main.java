@@ -1,10 +1,13 @@
 package io.walnut.node;
 
+import io.walnut.cli.ExitCode;
 import io.walnut.cli.Terminal;
 import io.walnut.cli.Verb;
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.alarm.AlarmCommand;
 import io.walnut.cli.storage.StorageCommand;
+import io.walnut.cli.support.BundleCommand;
+import io.walnut.cli.support.LogLevelCommand;
 import io.walnut.node.backup.BackupCommand;
 import io.walnut.node.backup.CloneCommand;
 import io.walnut.node.backup.SnapshotCommand;
@@ -14,7 +17,11 @@ import io.walnut.node.local.AotCacheCommand;
 import io.walnut.node.local.DemoCommand;
 import io.walnut.node.local.DownCommand;
 import io.walnut.node.local.UpCommand;
+import io.walnut.node.logging.LogLine;
+import io.walnut.node.support.ConfigCommand;
+import io.walnut.node.support.SelftestCommand;
 import io.walnut.node.tool.WalCommand;
+import io.walnut.text.Printable;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.ServiceLoader;
@@ -29,6 +36,12 @@ public final class Main {
 
     public static void main(String[] args) {
         AddressCache.shorten();
+        String format = System.getenv().getOrDefault(LogLine.VARIABLE, "");
+        if (!LogLine.isFormat(format)) {
+            System.err.println(
+                    "walnut: " + LogLine.VARIABLE + " is '" + Printable.of(format) + "'; expected text or json");
+            System.exit(ExitCode.USAGE);
+        }
         if (args.length > 0
                 && List.of("wal", "promote", "restore", "cluster").contains(args[0])
                 && System.getenv(LOG_LEVEL) == null) {
@@ -52,6 +65,10 @@ public final class Main {
                 new CloneCommand(Terminal.system(), Node::options),
                 new UpgradeCommand(),
                 AlarmCommand.withVerbs(Terminal.system()),
+                LogLevelCommand.withVerbs(Terminal.system()),
+                ConfigCommand.withVerbs(Terminal.system()),
+                SelftestCommand.withVerbs(Terminal.system()),
+                new BundleCommand(Terminal.system()),
                 new WalCommand(),
                 new CertsCommand(),
                 new UpCommand(),

@@ -111,6 +111,14 @@ public final class CredentialOptions {
         return merged;
     }
 
+    /** Returns the settings as options. A token from the environment has none, and stays where it is. */
+    public static List<String> asArguments(Map<String, String> settings) {
+        return PATHS.stream()
+                .filter(settings::containsKey)
+                .map(setting -> "--" + setting + "=" + settings.get(setting))
+                .toList();
+    }
+
     /** Gives the settings to a client. Throws {@link IllegalArgumentException} if they do not fit together. */
     public static Walnut.Builder apply(Map<String, String> settings, Walnut.Builder client) {
         Optional<Tls> tls =

@@ -46,7 +46,7 @@ public final class RpcServer implements AutoCloseable {
     public interface Cluster {
         Optional<String> clientAddress(String nodeId);
 
-        List<BindableService> services(Errors errors);
+        List<BindableService> services(Errors errors, NodeMetrics metrics);
     }
 
     private RpcServer(
@@ -73,7 +73,7 @@ public final class RpcServer implements AutoCloseable {
                 .forEach(service ->
                         transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
         if (group != null) {
-            group.services(errors)
+            group.services(errors, metrics)
                     .forEach(service ->
                             transport.addService(GuardedCall.guard(service.bindService(), guard.audit(), errors)));
         }

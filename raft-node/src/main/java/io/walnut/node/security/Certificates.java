@@ -23,6 +23,7 @@ import java.util.Comparator;
 import java.util.Date;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import javax.naming.InvalidNameException;
@@ -64,6 +65,21 @@ public final class Certificates {
     /** Also refuses a renewal that drops the node's host. Otherwise a missing host is only logged: clients may use another name. */
     static Certificates read(NodeConfig config, UnaryOperator<Path> watch, @Nullable Certificates previous, Instant now)
             throws IOException {
+        return read(config, watch, previous, now, problem -> LOG.warn("node={}: {}", config.nodeId(), problem));
+    }
+
+    /** Reads the files as a starting node does, and returns when the certificate expires. */
+    public static Instant check(NodeConfig config, Instant now, Consumer<String> warnings) throws IOException {
+        return expiry(read(config, UnaryOperator.identity(), null, now, warnings).chain);
+    }
+
+    private static Certificates read(
+            NodeConfig config,
+            UnaryOperator<Path> watch,
+            @Nullable Certificates previous,
+            Instant now,
+            Consumer<String> warnings)
+            throws IOException {
         SecurityConfig.TlsFiles files = config.security().tls().orElseThrow();
         Certificates found = new Certificates(files, watch, config.nodeId(), now);
         for (PeerConfig peer : config.peers()) {
@@ -74,14 +90,11 @@ public final class Certificates {
                 if (previous != null && previous.isFor(host)) {
                     throw new IOException(problem);
                 }
-                LOG.warn("node={}: {}", config.nodeId(), problem);
+                warnings.accept(problem);
             }
         }
         if (Pem.isReadableByAll(files.key())) {
-            LOG.warn(
-                    "node={}: every user of this machine may read {}; set its mode to 0600",
-                    config.nodeId(),
-                    files.key());
+            warnings.accept("every user of this machine may read " + files.key() + "; set its mode to 0600");
         }
         return found;
     }

@@ -3,9 +3,11 @@ package io.walnut.node.rpc.admin;
 import io.grpc.BindableService;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.rpc.Errors;
 import io.walnut.node.rpc.RpcServer;
+import io.walnut.node.support.NodeReport;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -18,13 +20,14 @@ public record AdminServices(RaftGroupNode group, NodeConfig config) implements R
     }
 
     @Override
-    public List<BindableService> services(Errors errors) {
+    public List<BindableService> services(Errors errors, NodeMetrics metrics) {
         return List.of(
                 new AlarmService(group, errors),
                 new SnapshotService(group, config, errors),
                 new HashService(group, errors),
                 new MemberService(group, errors),
-                new StorageService(group, errors));
+                new StorageService(group, errors),
+                new SupportService(new NodeReport(config, metrics), errors));
     }
 
     /** Ends a unary call with the result of the handler, or with its failure. */
