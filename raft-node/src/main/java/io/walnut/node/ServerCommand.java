@@ -3,8 +3,10 @@ package io.walnut.node;
 import ch.qos.logback.classic.Level;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.ConfigPrinter;
+import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.security.AccessFile;
+import io.walnut.node.support.NodeReport;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -70,7 +72,9 @@ public final class ServerCommand implements Callable<Integer> {
                 return 0;
             }
             redirectJdkLogging();
-            NodeConfig config = NodeConfig.load(file, environment, flags);
+            EffectiveConfig effective = EffectiveConfig.load(file, environment, flags);
+            NodeReport.startedWith(effective);
+            NodeConfig config = effective.config();
             if (config.security().accessFile().isPresent()) {
                 var _ = AccessFile.check(config.security().accessFile().get());
             }

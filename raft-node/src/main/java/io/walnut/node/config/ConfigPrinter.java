@@ -3,6 +3,7 @@ package io.walnut.node.config;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Prints the configuration in effect as a valid YAML file, with the origin of each value as a comment. */
@@ -16,16 +17,7 @@ public final class ConfigPrinter {
      */
     public static String print(@Nullable Path file, Map<String, String> environment, Map<String, String> flags)
             throws ConfigException {
-        Map<String, Found> values = ConfigSources.merge(file, environment, flags);
-        NodeConfig config = NodeConfig.of(values);
-        // Its default is the port in this node's peer address.
-        values.putIfAbsent(
-                Settings.PEER_PORT.key(),
-                new Found(Integer.toString(config.ports().peer()), new Origin.Default()));
-        // The output has all keys, so it counts as a new configuration.
-        values.putIfAbsent(
-                Settings.ALLOW_PLAINTEXT.key(),
-                new Found(Boolean.toString(config.security().exposed()), new Origin.Default()));
+        EffectiveConfig effective = EffectiveConfig.load(file, environment, flags);
         StringBuilder out = new StringBuilder();
         String section = "";
         for (Setting<?> setting : Settings.ALL) {
@@ -34,8 +26,7 @@ public final class ConfigPrinter {
                 section = parts[0];
                 out.append(section).append(":\n");
             }
-            Found found = values.getOrDefault(
-                    setting.key(), new Found(String.valueOf(setting.fallback()), new Origin.Default()));
+            Found found = Objects.requireNonNull(effective.values().get(setting.key()));
             out.append("  # ")
                     .append(setting.meaning())
                     .append("; ")
@@ -47,7 +38,7 @@ public final class ConfigPrinter {
                     .append(quoted(found.text()))
                     .append('\n');
             if (setting.key().equals(Settings.CLUSTER_ID.key())) {
-                peers(config.peers(), out);
+                peers(effective.config().peers(), out);
             }
         }
         return out.toString();

@@ -229,6 +229,7 @@ final class Settings {
             "WALNUT_BUILD_PORT",
             "WALNUT_WAL_BACKEND",
             "WALNUT_LOG_LEVEL",
+            "WALNUT_LOG_FORMAT",
             "WALNUT_RAFT_LOG_LEVEL",
             "WALNUT_IMAGE",
             "WALNUT_TEST_KUBECONFIG");

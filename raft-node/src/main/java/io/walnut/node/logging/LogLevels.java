@@ -96,7 +96,9 @@ public final class LogLevels {
             }
             long change = ++changes;
             boolean limited = duration.isPositive() && !level.equals(configured);
-            until = limited ? Optional.of(Instant.now().plus(duration).truncatedTo(ChronoUnit.MILLIS)) : Optional.empty();
+            until = limited
+                    ? Optional.of(Instant.now().plus(duration).truncatedTo(ChronoUnit.MILLIS))
+                    : Optional.empty();
             restore = limited ? timer.schedule(() -> expire(change), duration.toMillis(), TimeUnit.MILLISECONDS) : null;
             logger.setLevel(level);
             logger.getLoggerContext()

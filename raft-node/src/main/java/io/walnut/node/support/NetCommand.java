@@ -97,7 +97,9 @@ final class NetCommand implements Callable<Integer> {
         Findings findings = new Findings(found);
         findings.print(terminal, client.output());
         if (targets.isEmpty() && findings.verdict() != Finding.Verdict.OK) {
-            terminal.err().println("walnut: these figures include the work of the nodes; --listen measures the network alone");
+            terminal.err()
+                    .println(
+                            "walnut: these figures include the work of the nodes; --listen measures the network alone");
         }
         return findings.ok() ? ExitCode.OK : ExitCode.NOT_OK;
     }
