@@ -118,12 +118,13 @@ public final class Node implements AutoCloseable {
         Deque<AutoCloseable> opened = new ArrayDeque<>();
         try {
             DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
-            NodeMetrics metrics = new NodeMetrics();
+            NodeMetrics metrics = new NodeMetrics(opened(opened, NodeTracing.start(config)));
             Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system()));
             RaftOptions raft =
                     options(config, directory.raft()).withGuard(guard).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();
-            RaftGroupNode group = opened(opened, RaftGroupNode.start(reports.servedBy(member.apply(raft)), onFailure));
+            raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
+            RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
             opened(opened, new StorageWatch(group, logs, config));

@@ -9,7 +9,7 @@ public interface Tracing extends AutoCloseable {
     /** Most traces that one request to a follower continues. */
     int MAX_PARENTS = 64;
 
-    /** Traces nothing, and loads no class of OpenTelemetry. */
+    /** Traces nothing, and has no thread. */
     Tracing OFF = new Tracing() {};
 
     /**

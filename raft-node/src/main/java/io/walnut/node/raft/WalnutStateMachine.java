@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.logs.AcceptedLossException;
+import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.EntryBytes;
@@ -263,6 +264,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         long begin = System.nanoTime();
         snapshots.take(at, configuration, state, wal());
         bytesSinceSnapshot.set(0);
+        NodeEvents.snapshotTaken(at.getIndex(), System.nanoTime() - begin);
         LOG.info("{}: snapshot at {} took {} ms", getId(), at, (System.nanoTime() - begin) / 1_000_000);
         return at.getIndex();
     }

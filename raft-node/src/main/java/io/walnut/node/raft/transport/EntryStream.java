@@ -158,6 +158,10 @@ final class EntryStream {
     /** Without entries, this asks whether the follower has the previous one. */
     private void send(List<LogEntryProto> batch) {
         AppendEntriesRequestProto request = appender.request(previous, batch, probing);
+        if (appender.log != null) {
+            long first = follower.getNextIndex();
+            request = TraceNote.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
+        }
         CodeInjectionForTesting.execute(BEFORE_SEND, appender.getServer().getId(), follower.getId(), request);
         previous = batch.isEmpty() ? previous : TermIndex.valueOf(batch.getLast());
         Sent sent = new Sent(attempt, follower.getNextIndex(), previous, request.getSerializedSize());
