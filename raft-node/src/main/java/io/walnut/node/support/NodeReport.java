@@ -3,7 +3,7 @@ package io.walnut.node.support;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
-import io.prometheus.metrics.instrumentation.dropwizard.DropwizardExports;
+import io.walnut.node.metrics.Exposition;
 import io.walnut.cli.Build;
 import io.walnut.cli.Output;
 import io.walnut.node.config.EffectiveConfig;
@@ -108,7 +108,8 @@ public final class NodeReport {
 
     private String metrics() throws IOException {
         ByteArrayOutputStream text = new ByteArrayOutputStream();
-        PrometheusTextFormatWriter.create().write(text, new DropwizardExports(metrics.registry()).collect());
+        Map<String, String> build = Map.of("version", Build.version(), "java", Runtime.version().toString());
+        PrometheusTextFormatWriter.create().write(text, Exposition.of(metrics, build).scrape());
         return text.toString(UTF_8);
     }
 
