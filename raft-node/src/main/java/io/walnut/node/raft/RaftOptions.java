@@ -29,7 +29,7 @@ import java.util.function.Consumer;
  *     that the largest entry fits
  * @param snapshots when to take snapshots
  * @param walObserver receives the events of the WAL
- * @param peerCalls interceptors for the requests of other members, outermost first; for tests
+ * @param peerCalls interceptors for the requests of other members, outermost first
  * @param listenPort the port that this member listens on; 0 means the port in its entry of {@code peers}
  * @param guard decides who counts as a member
  */
