@@ -1,6 +1,5 @@
 package io.walnut.chaos.bugs;
 
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.bugs.PlantedBug.Chaos;
@@ -8,6 +7,7 @@ import io.walnut.chaos.bugs.PlantedBug.Owner;
 import io.walnut.chaos.bugs.Trial.Outcome;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;

@@ -3,12 +3,12 @@ package io.walnut.node.support;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
-import io.walnut.node.metrics.Exposition;
 import io.walnut.cli.Build;
 import io.walnut.cli.Output;
 import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.logging.RecentLines;
+import io.walnut.node.metrics.Exposition;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.text.Printable;
 import io.walnut.text.Secrets;
@@ -108,8 +108,10 @@ public final class NodeReport {
 
     private String metrics() throws IOException {
         ByteArrayOutputStream text = new ByteArrayOutputStream();
-        Map<String, String> build = Map.of("version", Build.version(), "java", Runtime.version().toString());
-        PrometheusTextFormatWriter.create().write(text, Exposition.of(metrics, build).scrape());
+        Map<String, String> build =
+                Map.of("version", Build.version(), "java", Runtime.version().toString());
+        PrometheusTextFormatWriter.create()
+                .write(text, Exposition.of(metrics, build).scrape());
         return text.toString(UTF_8);
     }
 

@@ -1,12 +1,9 @@
 package io.walnut.node.raft;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import java.util.zip.CRC32C;
-import java.nio.ByteOrder;
-import java.nio.ByteBuffer;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -15,6 +12,8 @@ import io.walnut.node.raft.vote.LeaderNote;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalException;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,6 +28,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;

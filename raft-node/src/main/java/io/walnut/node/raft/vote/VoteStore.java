@@ -105,7 +105,9 @@ public final class VoteStore {
             if (e.reason() == Reason.FOREIGN_DIRECTORY || e.reason() == Reason.NEWER_FORMAT) {
                 throw e;
             }
-            LOG.error("the stored vote cannot be trusted, so this node gives none until it has caught up: {}", e.finding());
+            LOG.error(
+                    "the stored vote cannot be trusted, so this node gives none until it has caught up: {}",
+                    e.finding());
             PromiseKeeper.forfeitVote(groupDirectory);
             if (e.reason() == Reason.VOTE_TWIN_CORRUPT) {
                 Files.copy(file, file.resolveSibling(FILE_NAME + ".quarantined"), StandardCopyOption.REPLACE_EXISTING);
