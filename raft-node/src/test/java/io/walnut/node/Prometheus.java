@@ -34,7 +34,7 @@ final class Prometheus implements AutoCloseable {
         String program = program("prometheus");
         Path config = Files.writeString(
                 directory.resolve("prometheus.yml"), """
-                global: {scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}
+                global: {scrape_interval: 2s, scrape_timeout: 2s, evaluation_interval: 1s}
                 rule_files: ['%s']
                 scrape_configs:
                   - job_name: walnut

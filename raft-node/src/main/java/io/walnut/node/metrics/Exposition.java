@@ -5,7 +5,6 @@ import io.prometheus.metrics.instrumentation.dropwizard.DropwizardExports;
 import io.prometheus.metrics.instrumentation.jvm.JvmBufferPoolMetrics;
 import io.prometheus.metrics.instrumentation.jvm.JvmGarbageCollectorMetrics;
 import io.prometheus.metrics.instrumentation.jvm.JvmMemoryMetrics;
-import io.prometheus.metrics.instrumentation.jvm.JvmThreadsMetrics;
 import io.prometheus.metrics.instrumentation.jvm.ProcessMetrics;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
@@ -119,12 +118,12 @@ public final class Exposition implements MultiCollector {
         return new MetricMetadata(metric.baseName(), metric.help());
     }
 
+    /** Without the metrics of threads: their search for deadlocks would stop all threads at each scrape. */
     private static PrometheusRegistry jvm() {
         PrometheusRegistry registry = new PrometheusRegistry();
         JvmMemoryMetrics.builder().register(registry);
         JvmBufferPoolMetrics.builder().register(registry);
         JvmGarbageCollectorMetrics.builder().register(registry);
-        JvmThreadsMetrics.builder().register(registry);
         ProcessMetrics.builder().register(registry);
         return registry;
     }

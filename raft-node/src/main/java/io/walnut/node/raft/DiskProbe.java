@@ -29,12 +29,21 @@ final class DiskProbe<T> {
     }
 
     /** Returns the current value, or the previous one if the disk fails or does not answer in time. */
-    synchronized Optional<T> latest() {
-        if (reading == null || !reading.isAlive()) {
-            reading = Thread.ofPlatform().daemon().name("disk-probe").start(this::refresh);
-            Uninterruptibles.joinUninterruptibly(reading, PATIENCE);
+    Optional<T> latest() {
+        Thread started = startReading();
+        if (started != null) {
+            Uninterruptibles.joinUninterruptibly(started, PATIENCE);
         }
         return Optional.ofNullable(value);
+    }
+
+    /** Returns null if a read is still running, so that callers do not queue behind it. */
+    private synchronized @Nullable Thread startReading() {
+        if (reading != null && reading.isAlive()) {
+            return null;
+        }
+        reading = Thread.ofPlatform().daemon().name("disk-probe").start(this::refresh);
+        return reading;
     }
 
     private void refresh() {
