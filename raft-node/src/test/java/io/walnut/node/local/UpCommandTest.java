@@ -33,7 +33,7 @@ class UpCommandTest {
             assertThat(second.out())
                     .contains(
                             "n1  client 127.0.0.1:" + port,
-                            "to watch it in a browser: http://127.0.0.1:" + (port + 2) + "/");
+                            "to watch it in a browser: http://127.0.0.1:" + (Integer.parseInt(port) + 2) + "/");
         } finally {
             Ended down = run(new DownCommand(), "--dir", cluster);
             assertThat(down.out()).contains("stopped 1 node");
