@@ -125,7 +125,7 @@ class RollingUpgradeTest {
                 cluster.awaitReady(LocalCluster.START_TIMEOUT);
                 load.verifyAt(cluster.nodes());
             }
-            assertThat(cluster.node("n3").outputFile()).content().contains("adopted its segments");
+            assertThat(cluster.node("n3").outputFile()).content().contains("installed snapshot");
             long bulk = walnut.describe("bulk").endOffset();
             assertThat(LogContent.at(walnut, cluster.node("n3"), "bulk", bulk).equals(LogContent.of(walnut, "bulk")))
                     .as("n3 has the records of the snapshot")
