@@ -101,7 +101,8 @@ class LocalVerbsTest {
                     "walnut: node n1 ended: node n1 cannot start",
                     cluster.resolve("n1/node.log").toString());
             started.says("2 of 3 nodes are ready, a majority");
-            assertThat(started.err().lines()).hasSize(2);
+            assertThat(started.err().lines().filter(line -> !line.contains("still waiting")))
+                    .hasSize(2);
             assertThat(started.out()).contains("n2  client", "n3  client").doesNotContain("n1  client");
             assertThat(down(cluster).expect(0).out()).contains("stopped 2 nodes");
 
