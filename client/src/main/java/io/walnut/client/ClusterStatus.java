@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.DiskUse;
 import io.walnut.protocol.v1.StatusResponse;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -154,6 +155,11 @@ public record ClusterStatus(
         static Disk of(DiskUse disk) {
             return new Disk(disk.getWalBytes(), disk.getUnneededBytes(), disk.getFreeBytes(), disk.getOldestLog());
         }
+    }
+
+    /** Reads a serialized answer of the gRPC call {@code Status}. */
+    public static ClusterStatus parse(byte[] answer) throws IOException {
+        return of(StatusResponse.parseFrom(answer));
     }
 
     static ClusterStatus of(StatusResponse status) {
