@@ -45,6 +45,29 @@
           </execution>
         </executions>
       </plugin>
+      <!-- Likewise the man pages and the completion script. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>share</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${bench.java}</executable>
+              <arguments>
+                <argument>-cp</argument>
+                <classpath/>
+                <argument>io.walnut.deploy.share.ShareDirectory</argument>
+                <argument>${project.build.directory}/share</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-assembly-plugin</artifactId>

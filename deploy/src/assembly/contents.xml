@@ -1,6 +1,6 @@
 <component xmlns="http://maven.apache.org/ASSEMBLY-COMPONENT/2.2.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
            xsi:schemaLocation="http://maven.apache.org/ASSEMBLY-COMPONENT/2.2.0 https://maven.apache.org/xsd/component-2.2.0.xsd">
-  <!-- bin/walnut, lib/*.jar, README.md and docs/, to whose pages messages refer. -->
+  <!-- bin/walnut, lib/*.jar, share/, README.md, docs/, to whose pages messages refer, and the chart with the alerts and the dashboard. -->
   <fileSets>
     <fileSet>
       <directory>src/distribution</directory>
@@ -22,6 +22,7 @@
         <include>CHANGELOG.md</include>
         <include>SECURITY.md</include>
         <include>docs/**</include>
+        <include>deploy/helm/walnut/**</include>
       </includes>
     </fileSet>
     <fileSet>
@@ -29,6 +30,7 @@
       <outputDirectory>/</outputDirectory>
       <includes>
         <include>sbom.cdx.json</include>
+        <include>share/**</include>
       </includes>
     </fileSet>
   </fileSets>
