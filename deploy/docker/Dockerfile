@@ -1,18 +1,23 @@
 # The Walnut node. Build context: the distribution directory (deploy/target/walnut-<version>).
 #   docker build -f deploy/docker/Dockerfile -t walnut deploy/target/walnut-<version>
 # Where no registry can be reached, BASE is a local image with a Java 25 runtime (base-image.sh).
-ARG BASE=eclipse-temurin:25-jre
+ARG BASE=eclipse-temurin:25.0.4_7-jre-noble
 FROM ${BASE}
 
 RUN groupadd --system --gid 7420 walnut \
   && useradd --system --uid 7420 --gid 7420 --home-dir /var/lib/walnut --no-create-home --shell /usr/sbin/nologin walnut \
   && install --directory --owner=walnut --group=walnut --mode=0750 /var/lib/walnut
 COPY --chown=root:root . /opt/walnut
+# A cache fits only the JDK that made it, so one that came with the directory is useless here.
+ARG AOT_CACHE=true
+RUN rm -f /opt/walnut/lib/walnut.aot && if [ "$AOT_CACHE" = true ]; then /opt/walnut/bin/walnut aot-cache; fi
 ENV PATH=/opt/walnut/bin:${PATH} \
-    WALNUT_DATA_DIR=/var/lib/walnut/data
+    WALNUT_DATA_DIR=/var/lib/walnut/data \
+    WALNUT_HEAP=auto
 USER 7420:7420
 VOLUME /var/lib/walnut
 # clients, peers, health and metrics
 EXPOSE 7420 7421 7422
+HEALTHCHECK --interval=10s --timeout=5s --start-period=10m CMD ["walnut-ready"]
 ENTRYPOINT ["walnut"]
 CMD ["server"]
