@@ -60,7 +60,7 @@ public final class ContainerImage {
         if (deploy == null) {
             throw new IOException("no deploy/docker/build-image.sh in this directory or above");
         }
-        Commands.run(deploy.resolve("docker/build-image.sh").toString(), NAME);
+        Commands.run(deploy.resolve("docker/build-image.sh").toString(), "--no-aot-cache", NAME, "walnut-base:local");
     }
 
     private static boolean hasDistribution(Path deploy) {

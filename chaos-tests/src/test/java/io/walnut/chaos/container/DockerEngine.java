@@ -65,7 +65,7 @@ final class DockerEngine {
     /** Builds {@link #IMAGE} from the distribution that the build has just packed. */
     private static void buildImage() throws IOException, InterruptedException {
         Path script = deploy().resolve("docker/build-image.sh");
-        Result build = run(BUILD_SECONDS, List.of(script.toString(), IMAGE));
+        Result build = run(BUILD_SECONDS, List.of(script.toString(), "--no-aot-cache", IMAGE, "walnut-base:local"));
         if (build.exitCode != 0) {
             throw new IOException(script + " failed:\n" + build.output);
         }
