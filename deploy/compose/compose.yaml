@@ -1,4 +1,5 @@
 # Three nodes on one machine: docker compose -f deploy/compose/compose.yaml up
+# With Prometheus and Grafana: docker compose -f deploy/compose/compose.yaml --profile monitoring up
 # The image is built by deploy/docker/build-image.sh, or named by WALNUT_IMAGE.
 name: walnut
 
@@ -8,7 +9,10 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true
-  tmpfs: [/tmp]
+  # Netty and the compressors unpack their native libraries there, and Docker's default is noexec.
+  tmpfs: ["/tmp:exec,size=64m"]
+  # The heap is half of this.
+  mem_limit: 1g
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   healthcheck:
@@ -24,7 +28,7 @@ x-environment: &environment
   WALNUT_DATA_DIR: /var/lib/walnut/data
   # The ports are published on loopback only. docs/INSTALL.md shows how to turn on TLS.
   WALNUT_TLS_ALLOW_PLAINTEXT: "true"
-  WALNUT_HEAP: 512m
+  WALNUT_HTTP_CONSOLE: all
 
 services:
   n1:
@@ -43,7 +47,39 @@ services:
     ports: ["127.0.0.1:7440:7420", "127.0.0.1:7442:7422"]
     volumes: ["n3:/var/lib/walnut"]
 
+  prometheus:
+    image: prom/prometheus:v3.5.1
+    profiles: [monitoring]
+    restart: unless-stopped
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    ports: ["127.0.0.1:9090:9090"]
+    volumes:
+      - ./prometheus.yaml:/etc/prometheus/prometheus.yml:ro
+      - ../helm/walnut/files/alerts.yaml:/etc/prometheus/alerts.yaml:ro
+      - prometheus:/prometheus
+  grafana:
+    image: grafana/grafana:12.4.3
+    profiles: [monitoring]
+    restart: unless-stopped
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    depends_on: [prometheus]
+    environment:
+      # Everyone may look, and there is no account with a known password.
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_AUTH_DISABLE_LOGIN_FORM: "true"
+      GF_SECURITY_DISABLE_INITIAL_ADMIN_CREATION: "true"
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/walnut.json
+    ports: ["127.0.0.1:3000:3000"]
+    volumes:
+      - ./grafana-datasource.yaml:/etc/grafana/provisioning/datasources/prometheus.yaml:ro
+      - ./grafana-dashboards.yaml:/etc/grafana/provisioning/dashboards/walnut.yaml:ro
+      - ../helm/walnut/files/dashboard.json:/etc/grafana/dashboards/walnut.json:ro
+
 volumes:
+  prometheus: {}
   n1: {}
   n2: {}
   n3: {}

@@ -23,7 +23,27 @@ class ComposeFileTest {
             assertThat(peers.split(",")).contains(node + "=" + node + ":7421:7420");
             assertThat(compose.at("/volumes/" + node).isMissingNode()).isFalse();
         }
-        assertThat(compose.at("/services")).hasSize(3);
+        assertThat(compose.at("/services"))
+                .filteredOn(service -> !service.has("profiles"))
+                .hasSize(3);
+    }
+
+    @Test
+    void monitoringMountsFilesThatExistAndScrapesEveryNode() throws IOException {
+        Path directory = Path.of("compose");
+        JsonNode services = new YAMLMapper()
+                .readTree(directory.resolve("compose.yaml").toFile())
+                .at("/services");
+
+        for (String service : List.of("prometheus", "grafana")) {
+            assertThat(services.at("/" + service + "/volumes"))
+                    .extracting(JsonNode::asText)
+                    .filteredOn(mount -> mount.startsWith("."))
+                    .isNotEmpty()
+                    .allSatisfy(mount -> assertThat(directory.resolve(mount.substring(0, mount.indexOf(':'))))
+                            .isRegularFile());
+        }
+        assertThat(directory.resolve("prometheus.yaml")).content().contains("n1:7422", "n2:7422", "n3:7422");
     }
 
     @Test
@@ -34,6 +54,7 @@ class ComposeFileTest {
 
         assertThat(node.at("/image").asText()).doesNotContain("latest");
         assertThat(node.at("/read_only").asBoolean()).isTrue();
+        assertThat(node.at("/tmpfs/0").asText()).startsWith("/tmp:exec");
         assertThat(node.at("/cap_drop/0").asText()).isEqualTo("ALL");
         assertThat(node.at("/healthcheck/test/1").asText()).isEqualTo("walnut-ready");
     }
