@@ -1,16 +1,19 @@
 #!/usr/bin/env bash
-# Installs the chart in a real Kubernetes, appends, renews the certificates, deletes the leader's pod, and compares the records of
-# all pods. Then it switches a plaintext release to TLS.
-# The cluster must run the images of this machine's Docker engine (one node with Docker as its runtime, kind after a load,
-# ...) and have a default storage class; kubectl must be on the PATH.
-# Usage: try-on-cluster.sh KUBECONFIG
+# Builds the image and runs KubernetesTest, which docs/TESTING-hosts.md describes. It deletes the namespace walnut-test and drains
+# a node, so give it a cluster for tests.
+# The cluster must run the images of this machine's Docker engine, serve node ports at 127.0.0.1, and have a default storage class.
+# Usage: try-on-cluster.sh KUBECONFIG [VALUES]   (VALUES: a file with what the cluster needs, such as persistence.takeOwnership)
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-WALNUT_TEST_KUBECONFIG=$(realpath "${1:?usage: try-on-cluster.sh KUBECONFIG}")
+WALNUT_TEST_KUBECONFIG=$(realpath "${1:?usage: try-on-cluster.sh KUBECONFIG [VALUES]}")
 export WALNUT_TEST_KUBECONFIG
-command -v kubectl >/dev/null || { echo "kubectl is not on the PATH" >&2; exit 1; }
+values=${2:+$(realpath "$2")}
+for program in helm kubectl; do
+  command -v $program >/dev/null || { echo "$program is not on the PATH" >&2; exit 1; }
+done
 
 cd "$root"
 mvn -q -B -ntp -DskipTests -pl deploy -am package
-deploy/docker/build-image.sh walnut:local
-exec mvn -B -ntp -Pkubernetes -pl deploy -am test -Dtest=KubernetesTest -Dsurefire.failIfNoSpecifiedTests=false
+deploy/docker/build-image.sh
+exec mvn -B -ntp -Pkubernetes -pl deploy -am test -Dtest=KubernetesTest -Dsurefire.failIfNoSpecifiedTests=false \
+  -Dwalnut.values="$values"

@@ -1,11 +1,16 @@
-# Number of nodes: odd, 3 or more. The nodes of a running release are its members for good; do not change it on one.
-replicas: 3
+# docs/KUBERNETES.md explains how these values work together.
+
+# Number of nodes: 1, 3, 5 or 7. Change it with `helm upgrade`, not with `kubectl scale`.
+# Empty = the value `replicas`, which is its earlier name, or else 3.
+replicaCount:
 
 image:
   repository: walnut
-  # Empty = the chart's appVersion.
+  # Empty = the chart's appVersion, which is the tag that deploy/docker/build-image.sh gives the image.
   tag: ""
   pullPolicy: IfNotPresent
+  # Names of secrets for a private registry.
+  pullSecrets: []
 
 # Identity of the cluster; nodes of another are refused. Empty = <namespace>-<release>.
 clusterId: ""
@@ -18,23 +23,43 @@ ports:
   peer: 7421
   http: 7422
 
+# A service for each pod, for clients outside Kubernetes.
+external:
+  enabled: false
+  # NodePort or LoadBalancer.
+  type: NodePort
+  # The node port of pod 0; the other pods get the following ones. 0 = Kubernetes chooses.
+  firstNodePort: 0
+  annotations: {}
+
+# Limits who may connect to the pods. Only the nodes reach the peer port.
+networkPolicy:
+  enabled: false
+  # Who reaches the client port, like `from` in a NetworkPolicy. Empty = the pods of this namespace.
+  clientsFrom: []
+  # The same for the HTTP port, which has the metrics and the console.
+  httpFrom: []
+
 tls:
   # true, false or auto. With auto, a new release uses TLS, and an upgrade leaves it on or off as it is.
   enabled: auto
   # A secret with ca.crt, tls.crt and tls.key for the nodes, with the common name peer:*. Empty = the chart creates a CA and
-  # certificates, and keeps them over upgrades. Set it if you deploy the output of `helm template`, which cannot keep them.
+  # certificates, and keeps them over upgrades. `helm template` cannot keep them, and needs this value or issuerRef.
   existingSecret: ""
   # A secret of the same form for `kubectl exec ... walnut`, with the common name admin:NAME. Empty = the chart issues one; with
-  # existingSecret, commands in the pods can then only show the status.
+  # existingSecret, commands in the pods can then only show the status, and scaling and `helm test` fail.
   adminSecret: ""
-  # The remaining values are for the chart's own CA.
+  # An issuer of cert-manager that issues the certificates instead of the chart, e.g. {name: walnut-ca, kind: Issuer}.
+  issuerRef: {}
+  # The remaining values are for the chart's own CA and for cert-manager.
   # Services that get a certificate: "orders" is client:orders in the secret <name>-client-orders.
   clients: []
-  # Further DNS names under which clients reach the nodes.
+  # Further DNS names and addresses under which clients reach the nodes.
   extraHosts: []
-  # How long a certificate is valid. The CA is valid for 3650 days.
+  extraIPs: []
+  # How long a certificate is valid. The chart's CA is valid for 3650 days.
   days: 1825
-  # Raise it to renew all certificates. The CA stays, and the pods do not restart.
+  # Raise it to renew the certificates of the chart's CA. The CA stays, and the pods do not restart.
   revision: 1
 
 # Rights of clients (SECURITY.md). Without rules or a secret, every client certificate of the CA may do everything.
@@ -49,8 +74,29 @@ access:
 # Further configuration of every node, as in walnut.yaml (docs/CONFIGURATION.md), e.g. wal: {segment-size: 64MiB}.
 config: {}
 
-# Heap of the JVM; leave the container about as much again for buffers and mapped segments.
-heap: 512m
+# Further environment variables of all containers, e.g. [{name: WALNUT_LOG_LEVEL, value: DEBUG}].
+extraEnv: []
+
+metrics:
+  # For the Prometheus Operator. `labels` are those by which your Prometheus selects these objects.
+  serviceMonitor:
+    enabled: false
+    labels: {}
+    interval: 15s
+    # A secret with ca.crt, tls.crt and tls.key for Prometheus. Empty = the chart issues client:prometheus.
+    tlsSecret: ""
+  # The alerts and the dashboard cover every cluster that Prometheus scrapes, so enable them in one release only.
+  prometheusRule:
+    enabled: false
+    labels: {}
+  # A ConfigMap for Grafana's sidecar.
+  dashboard:
+    enabled: false
+    # Empty = grafana_dashboard: "1".
+    labels: {}
+
+# Heap of the JVM, e.g. 2g. Empty = half of resources.limits.memory; the rest is for buffers and mapped segments.
+heap: ""
 
 resources:
   requests:
@@ -70,6 +116,9 @@ persistence:
 # How many nodes may be gone by intent at once; more than one of three would cost the majority.
 podDisruptionBudget:
   maxUnavailable: 1
+
+# How long a node may take to recover its log before Kubernetes restarts it.
+startupTimeoutSeconds: 3600
 
 terminationGracePeriodSeconds: 30
 

@@ -1,8 +1,7 @@
 {{- $name := include "walnut.name" . }}
-{{- $namespace := .Release.Namespace }}
 {{- $security := include "walnut.security" . | fromYaml }}
 {{- $tls := $security.tls }}
-{{- if and $security.secure (not $tls.existingSecret) }}
+{{- if and $security.secure (not $tls.existingSecret) (not $tls.issuerRef) }}
 {{- $ca := (include "walnut.installed" (list $ "Secret" (print $name "-ca")) | fromJson).data }}
 {{- if not $ca }}
 {{- $new := genCA (print "Walnut CA " (randAlphaNum 8)) 3650 }}
@@ -18,24 +17,7 @@ metadata:
     {{- include "walnut.labels" . | nindent 4 }}
 data: {{- toYaml $ca | nindent 2 }}
 
-{{- $domain := printf "%s.svc.%s" $namespace .Values.clusterDomain }}
-{{- $hosts := concat (list "localhost") ($tls.extraHosts | default list) }}
-{{- $services := list $name (print $name "-headless") }}
-{{- range until (int .Values.replicas) }}
-{{- $services = append $services (printf "%s-%d.%s-headless" $name . $name) }}
-{{- end }}
-{{- range $services }}
-{{- $hosts = concat $hosts (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." $domain)) }}
-{{- end }}
-{{- $wanted := dict "tls" (dict "who" "peer:*" "hosts" $hosts "ips" (list "127.0.0.1" "::1")) }}
-{{- if not $tls.adminSecret }}
-{{- $_ := set $wanted "admin" (dict "who" "admin:admin" "hosts" list "ips" list) }}
-{{- end }}
-{{- range $tls.clients }}
-{{- $_ := set $wanted (print "client-" .) (dict "who" (print "client:" .) "hosts" list "ips" list) }}
-{{- end }}
-
-{{- range $suffix, $subject := $wanted }}
+{{- range $suffix, $subject := include "walnut.certificates" . | fromYaml }}
 {{- /* Helm cannot read a certificate, so a checksum tells whether the installed one was issued from the same values. */}}
 {{- $checksum := list (get $ca "ca.crt") $subject $tls.days $tls.revision | toJson | sha256sum }}
 {{- $installed := include "walnut.installed" (list $ "Secret" (print $name "-" $suffix)) | fromJson }}
@@ -67,7 +49,7 @@ metadata:
   labels:
     {{- include "walnut.labels" . | nindent 4 }}
 data:
-  access.yaml: {{ toYaml .Values.access.rules | b64enc }}
+  access.yaml: {{ toYaml $security.access.rules | b64enc }}
   {{- with .Values.access.jwks }}
   jwks.json: {{ b64enc . }}
   {{- end }}

@@ -5,6 +5,7 @@ metadata:
   name: {{ include "walnut.name" . }}-headless
   labels:
     {{- include "walnut.labels" . | nindent 4 }}
+    app.kubernetes.io/component: headless
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -28,3 +29,35 @@ spec:
   ports:
     - {name: client, port: {{ .Values.ports.client }}, targetPort: client}
     - {name: http, port: {{ .Values.ports.http }}, targetPort: http}
+{{- with .Values.external }}
+{{- if .enabled }}
+{{- $external := . }}
+{{- range $i := until (include "walnut.replicas" $ | int) }}
+---
+# For clients outside Kubernetes. They must reach the leader itself, so each pod has a service.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "walnut.name" $ }}-{{ $i }}-external
+  labels:
+    {{- include "walnut.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: external
+  {{- with $external.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $external.type | default "NodePort" }}
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "walnut.selector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ include "walnut.name" $ }}-{{ $i }}
+  ports:
+    - name: client
+      port: {{ $.Values.ports.client }}
+      targetPort: client
+      {{- with $external.firstNodePort }}
+      nodePort: {{ add . $i }}
+      {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

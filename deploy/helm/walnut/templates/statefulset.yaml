@@ -16,7 +16,7 @@ metadata:
     {{- include "walnut.labels" . | nindent 4 }}
 spec:
   serviceName: {{ include "walnut.name" . }}-headless
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "walnut.replicas" . }}
   # All at once: a majority must be up before any is ready.
   podManagementPolicy: Parallel
   selector:
@@ -30,22 +30,7 @@ spec:
         checksum/config: {{ include (print $.Template.BasePath "/configmap.yaml") . | sha256sum }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      automountServiceAccountToken: false
-      # Else Kubernetes makes up variables for services: WALNUT_CLIENT_PORT=tcp://... for one called walnut-client.
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 7420
-        runAsGroup: 7420
-        fsGroup: 7420
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "walnut.pod" . | nindent 6 }}
       affinity:
         {{- if .Values.affinity }}
         {{- toYaml .Values.affinity | nindent 8 }}
@@ -62,7 +47,7 @@ spec:
       {{- if .Values.persistence.takeOwnership }}
       initContainers:
         - name: take-ownership
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "walnut.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [chown, "7420:7420", /var/lib/walnut]
           securityContext:
@@ -76,24 +61,36 @@ spec:
       {{- end }}
       containers:
         - name: walnut
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "walnut.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if not ((.Values.config).cluster).join }}
+          command: [bash, /etc/walnut/start.sh]
+          {{- end }}
           args: [server, --config, /etc/walnut/walnut.yaml]
           env:
             - name: WALNUT_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: WALNUT_PEERS
-              value: {{ include "walnut.peers" . | quote }}
+              valueFrom: {configMapKeyRef: {name: {{ include "walnut.name" . }}-members, key: peers}}
+            - name: FOUNDED
+              valueFrom: {configMapKeyRef: {name: {{ include "walnut.name" . }}-founded, key: founded, optional: true}}
+            - name: WALNUT_HTTP_PORT
+              value: {{ dig "http" "port" .Values.ports.http .Values.config | int | quote }}
             - name: WALNUT_DATA_DIR
               value: /var/lib/walnut/data
+            {{- with .Values.heap }}
             - name: WALNUT_HEAP
-              value: {{ .Values.heap | quote }}
-            {{- if $security.secure }}
+              value: {{ quote . }}
+            {{- end }}
             # For `kubectl exec ... walnut`. The certificate of an existing secret need not be valid for 127.0.0.1.
+            - name: WALNUT_ENDPOINTS
+              value: $(WALNUT_NODE_ID).{{ include "walnut.name" . }}-headless.{{ include "walnut.domain" . }}:{{ .Values.ports.client }}
+            {{- if $security.secure }}
             - name: WALNUT_CLIENT_TLS_DIR
               value: /etc/walnut-admin
-            - name: WALNUT_ENDPOINTS
-              value: $(WALNUT_NODE_ID).{{ include "walnut.name" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:{{ .Values.ports.client }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: client, containerPort: {{ .Values.ports.client }}}
@@ -106,7 +103,7 @@ spec:
             {{- if $security.secure }}
             timeoutSeconds: 2
             {{- end }}
-            failureThreshold: 300
+            failureThreshold: {{ div (.Values.startupTimeoutSeconds | default 3600) 2 }}
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2

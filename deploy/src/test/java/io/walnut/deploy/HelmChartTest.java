@@ -2,6 +2,7 @@ package io.walnut.deploy;
 
 import static io.walnut.deploy.Manifests.YAML;
 import static io.walnut.deploy.Manifests.environment;
+import static io.walnut.deploy.Manifests.named;
 import static io.walnut.deploy.Manifests.only;
 import static io.walnut.deploy.Manifests.resources;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -43,7 +44,7 @@ class HelmChartTest {
         assertThat(set.at("/spec/replicas").asInt()).isEqualTo(3);
         assertThat(set.at("/spec/podManagementPolicy").asText()).isEqualTo("Parallel");
         assertThat(set.at("/spec/serviceName").asText()).isEqualTo("walnut-headless");
-        assertThat(environment(container, "WALNUT_PEERS").at("/value").asText())
+        assertThat(String.join(",", peers(render())))
                 .isEqualTo("walnut-0=walnut-0.walnut-headless.logs.svc.cluster.local:7421:7420,"
                         + "walnut-1=walnut-1.walnut-headless.logs.svc.cluster.local:7421:7420,"
                         + "walnut-2=walnut-2.walnut-headless.logs.svc.cluster.local:7421:7420");
@@ -145,10 +146,11 @@ class HelmChartTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 3, 5, 7})
     void thereIsOnePeerForEachReplica(int replicas) throws IOException {
-        JsonNode set = only(render("replicas=" + replicas), "StatefulSet");
+        List<JsonNode> resources = render("replicas=" + replicas);
+        JsonNode set = only(resources, "StatefulSet");
 
         assertThat(set.at("/spec/replicas").asInt()).isEqualTo(replicas);
-        assertThat(peers(set)).hasSize(replicas).doesNotHaveDuplicates();
+        assertThat(peers(resources)).hasSize(replicas).doesNotHaveDuplicates();
     }
 
     @Test
@@ -157,7 +159,7 @@ class HelmChartTest {
         JsonNode set = only(resources, "StatefulSet");
 
         assertThat(set.at("/metadata/name").asText()).isEqualTo("orders-walnut");
-        assertThat(peers(set))
+        assertThat(peers(resources))
                 .first()
                 .isEqualTo("orders-walnut-0=orders-walnut-0.orders-walnut-headless.shop.svc.cluster.local:7421:7420");
         assertThat(resources.stream()
@@ -167,7 +169,7 @@ class HelmChartTest {
 
     @Test
     void furtherConfigurationIsMergedIntoTheNodesFile() throws IOException {
-        JsonNode map = only(render("config.wal.segment-size=128MiB", "ports.client=9000"), "ConfigMap");
+        JsonNode map = named(render("config.wal.segment-size=128MiB", "ports.client=9000"), "ConfigMap", "walnut");
         JsonNode config = YAML.readTree(map.at("/data/walnut.yaml").asText());
 
         assertThat(config.at("/wal/segment-size").asText()).isEqualTo("128MiB");
@@ -198,7 +200,7 @@ class HelmChartTest {
     void aReleaseWithoutTlsSaysThatItAllowsPlaintext() throws IOException {
         List<JsonNode> resources = render("tls.enabled=false", "tls.existingSecret=");
         JsonNode config = YAML.readTree(
-                only(resources, "ConfigMap").at("/data/walnut.yaml").asText());
+                named(resources, "ConfigMap", "walnut").at("/data/walnut.yaml").asText());
         JsonNode set = only(resources, "StatefulSet");
 
         assertThat(config.at("/tls")).isEqualTo(YAML.readTree("allow-plaintext: true"));
@@ -231,9 +233,10 @@ class HelmChartTest {
         return resources(template);
     }
 
-    private static List<String> peers(JsonNode set) {
-        JsonNode container = set.at("/spec/template/spec/containers/0");
-        return List.of(
-                environment(container, "WALNUT_PEERS").at("/value").asText().split(","));
+    private static List<String> peers(List<JsonNode> resources) {
+        JsonNode container = only(resources, "StatefulSet").at("/spec/template/spec/containers/0");
+        JsonNode source = environment(container, "WALNUT_PEERS").at("/valueFrom/configMapKeyRef");
+        JsonNode map = named(resources, "ConfigMap", source.at("/name").asText());
+        return List.of(map.at("/data/" + source.at("/key").asText()).asText().split(","));
     }
 }

@@ -1,244 +1,309 @@
 package io.walnut.deploy;
 
+import static io.walnut.deploy.Release.CHART;
+import static io.walnut.deploy.Release.NAME;
+import static io.walnut.deploy.Release.NODES;
+import static io.walnut.deploy.Release.await;
+import static io.walnut.deploy.Release.pod;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.marcnuri.helm.Helm;
-import com.marcnuri.helm.UpgradeCommand;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
+import io.walnut.client.Tls;
+import io.walnut.client.Walnut;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.Callable;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
-/**
- * The chart in a real Kubernetes: three pods become a cluster, a pod that is deleted comes back with its records. For the
- * profile {@code kubernetes}, where {@code WALNUT_TEST_KUBECONFIG} names a cluster that has the image {@code walnut:local} and a
- * default storage class, with {@code kubectl} on the PATH. {@code deploy/helm/try-on-cluster.sh} sets all that up and runs it.
- */
+/** The chart in a real Kubernetes. {@code deploy/helm/try-on-cluster.sh} says what it needs, and runs it. */
 @Tag("kubernetes")
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
 class KubernetesTest {
-    private static final Path CHART = Path.of("helm", "walnut").toAbsolutePath();
-    private static final String RELEASE = "walnut";
-    private static final String NAMESPACE = "walnut-test";
     private static final String LOG = "orders";
-    private static final Duration DEADLINE = Duration.ofMinutes(4);
-    private static final long COMMAND_SECONDS = 120;
+    private static final String FIRST_RELEASE = "cd3651e";
 
-    private final Path kubeconfig = Path.of(Objects.requireNonNull(
-            System.getenv("WALNUT_TEST_KUBECONFIG"),
-            "WALNUT_TEST_KUBECONFIG must name the configuration of a cluster"));
-    private final ObjectMapper json = new ObjectMapper();
+    /** Lets five pods fit on two cores. */
+    private static final String SMALL = "resources.requests.cpu=100m,resources.requests.memory=384Mi,"
+            + "extraEnv[0].name=WALNUT_JAVA_OPTS,extraEnv[0].value=-XX:TieredStopAtLevel=1,"
+            + "extraEnv[1].name=WALNUT_CLIENT_JAVA_OPTS,extraEnv[1].value=-XX:TieredStopAtLevel=1";
 
-    private void install(String tls) throws Exception {
-        remove();
-        new Helm(CHART)
-                .install()
-                .withKubeConfig(kubeconfig)
-                .withName(RELEASE)
-                .withNamespace(NAMESPACE)
-                .createNamespace()
-                .set("image.tag", "local")
-                .set("image.pullPolicy", "Never")
-                .set("heap", "256m")
-                .set("resources.requests.cpu", "100m")
-                .set("resources.requests.memory", "384Mi")
-                .set("persistence.size", "1Gi")
-                .set("persistence.takeOwnership", true)
-                .set("tls.enabled", tls)
-                .call();
-        awaitReady(3);
-    }
+    private final Release release = new Release();
 
-    private UpgradeCommand upgrade() {
-        return new Helm(CHART)
-                .upgrade()
-                .withKubeConfig(kubeconfig)
-                .withName(RELEASE)
-                .withNamespace(NAMESPACE)
-                .reuseValues();
-    }
+    @TempDir
+    Path directory;
 
+    @BeforeEach
     @AfterEach
-    void remove() throws Exception {
-        kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found", "--wait=true");
+    void removeNamespace() throws Exception {
+        release.remove();
     }
 
     @Test
-    @Timeout(value = 15, unit = TimeUnit.MINUTES)
-    void nothingIsLostOverARenewalAndADeletedPod() throws Exception {
-        install("auto");
-        walnut(RELEASE + "-0", "", "log", "create", LOG);
-        List<String> lines = new ArrayList<>();
-        append(lines, RELEASE + "-1", 1_000);
+    void defaultsServeClientsInsideAndOutside() throws Exception {
+        release.install(CHART);
+        release.awaitVoters(3);
+        assertThat(release.helm("test", NAME, "--logs")).contains("Appended 100 records and read them back");
+        assertConfined(pod(0));
 
-        renewCertificates();
-
-        String leader = leader();
-        String uid = podUid(leader);
-        kubectl("-n", NAMESPACE, "delete", "pod", leader, "--wait=false");
-        append(lines, another(leader), 1_000);
-        await(leader + " is another pod", () -> !podUid(leader).equals(uid));
-        awaitReady(3);
-        append(lines, leader, 1_000);
-
-        for (int i = 0; i < 3; i++) {
-            String pod = RELEASE + "-" + i;
-            String expected = String.join("\n", lines) + "\n";
-            await(
-                    "all records are on " + pod,
-                    () -> walnut(pod, "", "read", LOG, "--node", "localhost:7420")
-                            .equals(expected));
+        release.walnut(pod(0), "one\n", "append", "--create", LOG);
+        Path tailed = directory.resolve("tailed");
+        Process tail = new ProcessBuilder(release.command("kubectl", "exec", pod(1), "--", "walnut", "tail", "-f", LOG))
+                .redirectOutput(tailed.toFile())
+                .start();
+        try {
+            await("the tail has begun", () -> Files.readString(tailed).equals("one\n"));
+            release.walnut(pod(2), "two\n", "append", LOG);
+            await("the tail follows", () -> Files.readString(tailed).equals("one\ntwo\n"));
+        } finally {
+            tail.destroy();
         }
-        System.out.println(walnut(leader, "", "cluster", "status"));
+
+        release.upgrade("external.enabled=true");
+        try (OutsideLoad load = load(3)) {
+            load.awaitProgress("defaults");
+            release.awaitCopies(3, OutsideLoad.LOG, load.finish());
+        }
+        renewCertificates();
     }
 
     @Test
-    @Timeout(value = 15, unit = TimeUnit.MINUTES)
-    void aPlaintextReleaseSwitchesToTlsOnlyOnRequestAndWhileItIsStopped() throws Exception {
-        install("false");
-        walnut(RELEASE + "-0", "before\n", "append", "--create", LOG);
+    void noAppendFailsWhilePodsAreDeletedUpgradedAndDrained() throws Exception {
+        release.install(CHART, SMALL, "external.enabled=true");
+        release.awaitReady(3);
+        try (OutsideLoad load = load(3)) {
+            load.awaitProgress("installed");
+            release.kubectl("delete", "pod", release.leader());
+            release.awaitReady(3);
+            load.awaitProgress("deleted the leader");
 
-        upgrade().set("tls.enabled", "auto").call();
-        assertThat(kubectl("-n", NAMESPACE, "get", "configmap", RELEASE, "--output=jsonpath={.data}"))
-                .contains("allow-plaintext: true");
-        assertThatThrownBy(upgrade().set("tls.enabled", true)::call).hasMessageContaining("--replicas=0");
+            List<String> before = uids(3);
+            release.upgrade("image.tag=local", "config.snapshot.every=5m");
+            release.awaitReady(3);
+            assertThat(uids(3)).doesNotContainAnyElementsOf(before);
+            load.awaitProgress("upgraded");
 
-        kubectl("-n", NAMESPACE, "scale", "statefulset/" + RELEASE, "--replicas=0");
-        awaitReady(0);
-        upgrade().set("tls.enabled", true).call();
-        awaitReady(3);
+            drain(load);
+            release.awaitCopies(3, OutsideLoad.LOG, load.finish());
+        }
+    }
 
-        assertThat(servedCertificate(RELEASE + "-1")).isEqualTo(secret("tls.crt"));
-        assertThat(walnut(RELEASE + "-1", "", "read", LOG)).isEqualTo("before\n");
+    @Test
+    void scalesOutAndInUnderLoadWithoutARestart() throws Exception {
+        release.install(CHART, SMALL, "external.enabled=true");
+        release.awaitReady(3);
+        List<String> first = uids(3);
+        try (OutsideLoad load = load(3)) {
+            release.upgrade("replicaCount=5");
+            release.awaitVoters(5);
+            load.awaitProgress("3 to 5");
+
+            release.upgrade("replicaCount=3");
+            release.awaitVoters(3);
+            load.awaitProgress("5 to 3");
+
+            release.helm("rollback", NAME, "--wait");
+            release.awaitVoters(5);
+            load.awaitProgress("rolled back to 5, on the kept volumes");
+            release.awaitCopies(5, OutsideLoad.LOG, load.finish());
+        }
+        release.walnut(pod(0), "", "cluster", "transfer-leader", pod(4));
+        release.upgrade("replicaCount=3");
+        release.awaitVoters(3);
+        assertThat(uids(3)).isEqualTo(first);
+
+        release.stop();
+        assertThatThrownBy(() -> release.upgrade("replicaCount=1")).hasMessageContaining("pre-upgrade");
+        assertThat(release.kubectl("logs", "job/" + NAME + "-resize")).contains("The 3 pods stay as they are");
+    }
+
+    @Test
+    void aSingleNodeGrowsAndShrinks() throws Exception {
+        release.install(CHART, SMALL, "replicaCount=1");
+        release.walnut(pod(0), "one\n", "append", "--create", LOG);
+
+        release.upgrade("replicaCount=3");
+        release.awaitVoters(3);
+        release.awaitCopies(3, LOG, "one\n");
+
+        release.upgrade("replicaCount=1");
+        release.awaitVoters(1);
+        release.kubectl("delete", "pod", pod(0));
+        release.awaitReady(1);
+        release.walnut(pod(0), "two\n", "append", LOG);
+        release.awaitCopies(1, LOG, "one\ntwo\n");
+    }
+
+    @Test
+    void volumesAreKeptAndRefilledButEmptyOnesFoundNoSecondCluster() throws Exception {
+        release.install(CHART, SMALL);
+        release.awaitReady(3);
+        release.walnut(pod(0), "one\n", "append", "--create", LOG);
+
+        loseVolume(release.leader());
+        release.awaitVoters(3);
+        release.awaitCopies(3, LOG, "one\n");
+
+        uninstall();
+        release.install(CHART, SMALL);
+        release.awaitReady(3);
+        release.walnut(pod(0), "two\n", "append", LOG);
+        release.awaitCopies(3, LOG, "one\ntwo\n");
+
+        // The only node with data stays away, so nobody can tell the empty majority that the cluster exists.
+        release.stop();
+        release.kubectl("delete", "pvc", "data-" + pod(0), "data-" + pod(1));
+        release.kubectl("scale", "statefulset/" + NAME, "--replicas=2");
+        for (String pod : List.of(pod(0), pod(1))) {
+            await(
+                    pod + " has started",
+                    () -> release.field("pod/" + pod, ".status.containerStatuses[0].started")
+                            .equals("true"));
+        }
+        assertThatThrownBy(() -> release.walnut(pod(0), "", "log", "create", "second", "--deadline=20s"))
+                .hasMessageContaining("exit code 4");
+
+        uninstall();
+        release.kubectl("delete", "pvc", "--all");
+        release.install(CHART, SMALL);
+        assertThat(release.walnut(pod(0), "", "log", "ls", "--output=jsonl")).isEmpty();
+    }
+
+    @Test
+    void theFirstChartUpgradesWithItsValuesAndSwitchesToTlsWhileStopped() throws Exception {
+        String export = "git -C .. archive " + FIRST_RELEASE + ":deploy/helm/walnut | tar -x -C \"$0\"";
+        var _ = Shell.run(Map.of(), "", List.of("bash", "-o", "pipefail", "-c", export, directory.toString()))
+                .orThrow();
+        release.install(directory.toString(), "replicas=3", "heap=256m", "resources.requests.cpu=100m");
+        release.awaitReady(3);
+        release.walnut(pod(0), "before\n", "append", "--create", LOG);
+
+        assertThatThrownBy(() -> release.upgrade("replicaCount=5")).hasMessageContaining("replicaCount=3 first");
+        release.upgrade(SMALL);
+        release.awaitReady(3);
+        assertThat(release.field("configmap/" + NAME + "-founded", ".data.founded"))
+                .isEqualTo("true");
+        assertThat(release.field("configmap/" + NAME, ".data")).doesNotContain("dir: /etc/walnut-tls");
+        assertThatThrownBy(() -> release.upgrade("tls.enabled=true")).hasMessageContaining("--replicas=0");
+
+        release.stop();
+        release.upgrade("tls.enabled=true");
+        release.awaitReady(3);
+        assertThat(servedCertificate(pod(1))).isEqualTo(secret("tls.crt"));
+        assertThat(release.walnut(pod(1), "", "read", LOG)).isEqualTo("before\n");
+    }
+
+    /** The server only checks the objects. Whoever applied a rendered mark would have it before the cluster is founded. */
+    @Test
+    void renderedObjectsAreValidAndDoNotSayThatTheClusterIsFounded() throws Exception {
+        String rendered = release.helm(
+                "template", NAME, CHART, "--set=networkPolicy.enabled=true,metrics.dashboard.enabled=true");
+        Path file = Files.writeString(directory.resolve("rendered.yaml"), rendered);
+        release.kubectl("create", "namespace", Release.NAMESPACE);
+
+        assertThat(release.kubectl("apply", "--dry-run=server", "--output=name", "--filename=" + file))
+                .contains("job.batch/walnut-resize", "networkpolicy", "walnut-dashboard")
+                .doesNotContain("walnut-founded");
+    }
+
+    private void assertConfined(String pod) throws Exception {
+        assertThat(release.kubectl("exec", pod, "--", "cat", "/proc/1/status"))
+                .contains(
+                        "Uid:\t7420\t7420", "CapEff:\t0000000000000000", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1");
+        assertThat(release.kubectl("exec", pod, "--", "cat", "/proc/1/cmdline")).contains("-Xmx768m");
+        for (String place : List.of("/x", "/opt/walnut/lib/x", "/etc/walnut/x", "/var/tmp/x")) {
+            assertThat(release.tryKubectl("exec", pod, "--", "touch", place).err())
+                    .contains("Read-only file system");
+        }
+    }
+
+    /** With one machine, the evicted pod has nowhere to go, so the disruption budget must stop the drain. */
+    private void drain(OutsideLoad load) throws Exception {
+        String machine = release.field("pod/" + release.leader(), ".spec.nodeName");
+        List<String> before = uids(3);
+        try {
+            Shell.Ended drain = release.tryKubectl(
+                    "drain", machine, NODES.replace("--", "--pod-"), "--delete-emptydir-data", "--timeout=25s");
+            assertThat(drain.exitCode() == 0 || drain.err().contains("disruption budget"))
+                    .as("%s", drain)
+                    .isTrue();
+            assertThat(uids(3)).filteredOn(before::contains).hasSize(2);
+            load.awaitProgress("drained");
+        } finally {
+            release.kubectl("uncordon", machine);
+        }
+        release.awaitReady(3);
+        load.awaitProgress("uncordoned");
+    }
+
+    private void loseVolume(String pod) throws Exception {
+        String claim = "pvc/data-" + pod;
+        String lost = release.field(claim, ".metadata.uid");
+        release.kubectl("delete", claim, "--wait=false");
+        // Before Kubernetes 1.27, a pod that is created while its old claim still exists gets no new one.
+        await(claim + " is a new claim", () -> {
+            release.kubectl("delete", "pod", pod, "--ignore-not-found");
+            return !List.of("", lost).contains(release.field(claim, ".metadata.uid"));
+        });
+    }
+
+    private void uninstall() throws Exception {
+        release.helm("uninstall", NAME);
+        await(
+                "all pods are gone",
+                () -> release.kubectl("get", "pods", NODES, "--output=name").isEmpty());
+    }
+
+    private OutsideLoad load(int pods) throws Exception {
+        List<String> endpoints = new ArrayList<>();
+        for (int i = 0; i < pods; i++) {
+            endpoints.add("127.0.0.1:" + release.field("service/" + pod(i) + "-external", ".spec.ports[0].nodePort"));
+        }
+        return new OutsideLoad(Walnut.builder()
+                .endpoints(String.join(",", endpoints))
+                .tls(Tls.fromDirectory(release.unpack(NAME + "-admin", directory.resolve("admin"))))
+                .build());
+    }
+
+    private List<String> uids(int pods) throws Exception {
+        List<String> uids = new ArrayList<>();
+        for (int i = 0; i < pods; i++) {
+            uids.add(release.uid(pod(i)));
+        }
+        return uids;
     }
 
     private void renewCertificates() throws Exception {
-        String pod = RELEASE + "-2"; // a rolling update would replace it first
-        String uid = podUid(pod);
+        List<String> before = uids(3);
         String ca = secret("ca.crt");
         String first = secret("tls.crt");
-        upgrade().set("tls.clients[0]", "orders").call();
+        release.upgrade("tls.clients[0]=orders");
         assertThat(secret("tls.crt")).isEqualTo(first);
 
-        upgrade().set("tls.revision", 2).call();
+        release.upgrade("tls.revision=2");
         String second = secret("tls.crt");
         assertThat(second).isNotEqualTo(first);
         assertThat(secret("ca.crt")).isEqualTo(ca);
         // A change of the pod makes the kubelet update its volumes now, not within a minute or two.
-        kubectl("-n", NAMESPACE, "annotate", "pod", pod, "renewed=true");
-        await(pod + " serves the new certificate", () -> servedCertificate(pod).equals(second));
-        assertThat(podUid(pod)).isEqualTo(uid);
+        release.kubectl("annotate", "pod", pod(2), "renewed=true");
+        await("the new certificate is served", () -> servedCertificate(pod(2)).equals(second));
+        assertThat(uids(3)).isEqualTo(before);
     }
 
     private String secret(String file) throws Exception {
-        return kubectl(
-                "-n",
-                NAMESPACE,
-                "get",
-                "secret",
-                RELEASE + "-tls",
-                "--template={{index .data `" + file + "` | base64decode}}");
+        return Files.readString(
+                release.unpack(NAME + "-tls", directory.resolve("nodes")).resolve(file));
     }
 
     private String servedCertificate(String pod) throws Exception {
-        return kubectl(
-                "-n",
-                NAMESPACE,
-                "exec",
-                pod,
-                "--",
-                "sh",
-                "-c",
-                "openssl s_client -alpn h2 -connect 127.0.0.1:7420 | openssl x509");
-    }
-
-    private void append(List<String> all, String pod, int count) throws Exception {
-        List<String> lines = IntStream.range(all.size(), all.size() + count)
-                .mapToObj(i -> "record " + i)
-                .toList();
-        walnut(pod, String.join("\n", lines) + "\n", "append", LOG);
-        all.addAll(lines);
-    }
-
-    private void awaitReady(int pods) throws Exception {
-        await(pods + " pods are ready", () -> {
-            JsonNode set = json.readTree(kubectl("-n", NAMESPACE, "get", "statefulset", RELEASE, "--output=json"));
-            return set.at("/status/readyReplicas").asInt() == pods;
-        });
-    }
-
-    private String leader() throws Exception {
-        JsonNode rows = json.readTree(walnut(RELEASE + "-0", "", "cluster", "status", "--output", "json"));
-        // On a busy machine a node may answer too late, and then its row has no leader.
-        String leader = rows.findValues("leader").stream()
-                .filter(JsonNode::isTextual)
-                .map(JsonNode::asText)
-                .findFirst()
-                .orElse("");
-        assertThat(leader).as("%s", rows).startsWith(RELEASE + "-");
-        return leader;
-    }
-
-    private static String another(String pod) {
-        return RELEASE + "-" + (pod.endsWith("-0") ? 1 : 0);
-    }
-
-    private String podUid(String pod) throws Exception {
-        return kubectl("-n", NAMESPACE, "get", "pod", pod, "--ignore-not-found", "--output=jsonpath={.metadata.uid}");
-    }
-
-    /** The command line in a pod. */
-    private String walnut(String pod, String input, String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of("-n", NAMESPACE, "exec", "-i", pod, "--", "walnut"));
-        command.addAll(List.of(arguments));
-        return run(input, command);
-    }
-
-    private String kubectl(String... arguments) throws Exception {
-        return run("", List.of(arguments));
-    }
-
-    private String run(String input, List<String> arguments) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(List.of("kubectl", "--kubeconfig", kubeconfig.toString()));
-        command.addAll(arguments);
-        Path in = Files.createTempFile("kubectl-", ".in");
-        Path out = Files.createTempFile("kubectl-", ".out");
-        Path errors = Files.createTempFile("kubectl-", ".err");
-        try {
-            Files.writeString(in, input);
-            Process process = new ProcessBuilder(command)
-                    .redirectInput(in.toFile())
-                    .redirectOutput(out.toFile())
-                    .redirectError(errors.toFile())
-                    .start();
-            boolean ended = process.waitFor(COMMAND_SECONDS, TimeUnit.SECONDS);
-            process.destroyForcibly();
-            if (!ended || process.exitValue() != 0) {
-                throw new IOException((ended ? "exit " + process.exitValue() : "no end") + ": " + command + "\n"
-                        + Files.readString(out) + Files.readString(errors));
-            }
-            return Files.readString(out, StandardCharsets.UTF_8);
-        } finally {
-            Files.delete(in);
-            Files.delete(out);
-            Files.delete(errors);
-        }
-    }
-
-    private static void await(String what, Callable<Boolean> condition) throws Exception {
-        Await.until(what, DEADLINE, condition);
+        return release.kubectl(
+                "exec", pod, "--", "sh", "-c", "openssl s_client -alpn h2 -connect 127.0.0.1:7420 | openssl x509");
     }
 }

@@ -36,6 +36,15 @@ final class Manifests {
         return found.getFirst();
     }
 
+    static JsonNode named(List<JsonNode> resources, String kind, String name) {
+        return only(
+                resources.stream()
+                        .filter(resource ->
+                                resource.at("/metadata/name").asText().equals(name))
+                        .toList(),
+                kind);
+    }
+
     static JsonNode environment(JsonNode container, String name) {
         return StreamSupport.stream(container.at("/env").spliterator(), false)
                 .filter(variable -> variable.at("/name").asText().equals(name))

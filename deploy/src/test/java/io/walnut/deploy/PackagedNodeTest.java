@@ -2,6 +2,7 @@ package io.walnut.deploy;
 
 import static io.walnut.deploy.Manifests.YAML;
 import static io.walnut.deploy.Manifests.environment;
+import static io.walnut.deploy.Manifests.named;
 import static io.walnut.deploy.Manifests.only;
 import static io.walnut.deploy.Manifests.resources;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -54,8 +55,8 @@ class PackagedNodeTest {
                 .at("/value")
                 .asText();
         variables.put("WALNUT_CLIENT_TLS_DIR", root + adminPath);
-        NodeConfig config =
-                configure(only(resources, "ConfigMap").at("/data/walnut.yaml").asText());
+        NodeConfig config = configure(
+                named(resources, "ConfigMap", "walnut").at("/data/walnut.yaml").asText());
 
         try (var _ = start(config, "--tls");
                 Walnut admin = connect(config, Path.of(root + adminPath));
@@ -83,6 +84,9 @@ class PackagedNodeTest {
         try (var _ = start(config, "--tls");
                 Walnut walnut = connect(config, tls)) {
             assertThat(walnut.status().members()).hasSize(1);
+            assertThat(isReady(config, ""))
+                    .as("the image's health check, which knows nothing of the file")
+                    .isTrue();
         }
     }
 

@@ -1,0 +1,189 @@
+package io.walnut.deploy;
+
+import static io.walnut.deploy.Manifests.YAML;
+import static io.walnut.deploy.Manifests.named;
+import static io.walnut.deploy.Manifests.only;
+import static io.walnut.deploy.Manifests.resources;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.marcnuri.helm.Helm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Base64;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What the chart renders for scaling, monitoring, cert-manager and the network. Helm-java renders no hooks. */
+class ChartOptionsTest {
+    private static final Path CHART = Path.of("helm", "walnut").toAbsolutePath();
+    private static final String ISSUER = "tls: {issuerRef: {name: ca, kind: ClusterIssuer}}\n";
+
+    @TempDir
+    Path directory;
+
+    @ParameterizedTest
+    @CsvSource({"'', 3", "replicas: 5, 5", "replicaCount: 7, 7", "replicas: 5|replicaCount: 3, 3"})
+    void replicaCountTakesPrecedenceOverItsEarlierName(String values, int pods) throws IOException {
+        assertThat(only(render(ISSUER + values.replace('|', '\n')), "StatefulSet")
+                        .at("/spec/replicas")
+                        .asInt())
+                .isEqualTo(pods);
+    }
+
+    @Test
+    void scalingChangesNeitherThePodsNorTheirCertificate() throws IOException {
+        List<JsonNode> three = render(ISSUER);
+        List<JsonNode> five = render(ISSUER + "replicaCount: 5");
+
+        assertThat(only(five, "StatefulSet").at("/spec/template"))
+                .isEqualTo(only(three, "StatefulSet").at("/spec/template"));
+        assertThat(named(five, "Certificate", "walnut-tls")).isEqualTo(named(three, "Certificate", "walnut-tls"));
+    }
+
+    @Test
+    void certManagerIssuesWhatThePodsMount() throws IOException {
+        List<JsonNode> resources = render("tls: {issuerRef: {name: ca}, clients: [orders], extraIPs: [192.0.2.1]}");
+        JsonNode nodes = named(resources, "Certificate", "walnut-tls").at("/spec");
+
+        assertThat(resources)
+                .noneMatch(resource -> resource.at("/kind").asText().equals("Secret"));
+        assertThat(only(resources, "StatefulSet").findValuesAsText("secretName"))
+                .containsExactlyInAnyOrder(
+                        nodes.at("/secretName").asText(),
+                        named(resources, "Certificate", "walnut-admin")
+                                .at("/spec/secretName")
+                                .asText());
+        assertThat(nodes.at("/commonName").asText()).isEqualTo("peer:*");
+        assertThat(nodes.toString())
+                .contains("server auth", "client auth", "192.0.2.1", "walnut-6.walnut-headless.logs.svc.cluster.local");
+        assertThat(named(resources, "Certificate", "walnut-client-orders")
+                        .at("/spec/commonName")
+                        .asText())
+                .isEqualTo("client:orders");
+    }
+
+    @Test
+    void prometheusGetsACertificateAndOnlyTheRightToReadMetrics() throws IOException {
+        List<JsonNode> resources = render(ISSUER + """
+                access: {rules: {rights: [{who: anyone, verbs: [status]}]}}
+                metrics: {serviceMonitor: {enabled: true, labels: {release: monitoring}}}
+                """);
+        JsonNode monitor = only(resources, "ServiceMonitor");
+        JsonNode rules = YAML.readTree(Base64.getDecoder()
+                .decode(only(resources, "Secret").at("/data/access.yaml").asText()));
+
+        assertThat(monitor.at("/metadata/labels/release").asText()).isEqualTo("monitoring");
+        assertThat(resources)
+                .filteredOn(each ->
+                        each.at("/kind").asText().equals("Service") && selects(monitor.at("/spec/selector"), each))
+                .containsExactly(named(resources, "Service", "walnut-headless"));
+        assertThat(monitor.at("/spec/endpoints/0/tlsConfig/keySecret/name"))
+                .isEqualTo(named(resources, "Certificate", "walnut-client-prometheus")
+                        .at("/spec/secretName"));
+        assertThat(rules.at("/rights"))
+                .isEqualTo(YAML.readTree(
+                        "[{who: anyone, verbs: [status]}, {who: 'client:prometheus', verbs: [metrics]}]"));
+    }
+
+    @Test
+    void alertsAndDashboardAreTheShippedFiles() throws IOException {
+        List<JsonNode> resources =
+                render(ISSUER + "metrics: {prometheusRule: {enabled: true}, dashboard: {enabled: true}}");
+        JsonNode dashboard = named(resources, "ConfigMap", "walnut-dashboard");
+
+        assertThat(only(resources, "PrometheusRule").at("/spec"))
+                .isEqualTo(YAML.readTree(CHART.resolve("files/alerts.yaml").toFile()));
+        assertThat(dashboard.at("/metadata/labels/grafana_dashboard").asText()).isEqualTo("1");
+        assertThat(dashboard.at("/data/walnut.json").asText())
+                .isEqualToIgnoringNewLines(Files.readString(CHART.resolve("files/dashboard.json")));
+    }
+
+    @Test
+    void onlyNodesReachThePeerPort() throws IOException {
+        List<JsonNode> resources =
+                render(ISSUER + "networkPolicy: {enabled: true, clientsFrom: [{ipBlock: {cidr: 192.0.2.0/24}}]}");
+        JsonNode rules = only(resources, "NetworkPolicy").at("/spec/ingress");
+        JsonNode nodes = only(resources, "StatefulSet").at("/spec/selector");
+
+        assertThat(rules)
+                .filteredOn(rule -> rule.findValuesAsText("port").contains("7421"))
+                .flatExtracting(rule -> rule.at("/from").valueStream().toList())
+                .extracting(peer -> peer.at("/podSelector"))
+                .containsExactly(nodes);
+        assertThat(rules.at("/1/from/1/ipBlock/cidr").asText()).isEqualTo("192.0.2.0/24");
+        assertThat(rules.at("/2/from")).isEqualTo(YAML.readTree("[{podSelector: {}}]"));
+    }
+
+    @Test
+    void theDefaultImageIsOfThisVersion() throws IOException {
+        String version = Files.readString(Path.of("pom.xml")).split("</?version>", 3)[1];
+
+        assertThat(render(ISSUER).stream().flatMap(each -> each.findValuesAsText("image").stream()))
+                .containsOnly("walnut:" + version.replace('+', '_'));
+    }
+
+    @Test
+    void versionsWithAPlusMakeValidLabelsAndTags() throws IOException {
+        Path chart = directory.resolve("walnut");
+        try (Stream<Path> files = Files.walk(CHART)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, chart.resolve(CHART.relativize(file)));
+            }
+        }
+        Files.writeString(
+                chart.resolve("Chart.yaml"),
+                "{apiVersion: v2, name: walnut, version: 1.2.3+" + "a".repeat(49) + ".b, appVersion: 1.2.3+abc}");
+        JsonNode pod = only(render(chart, ISSUER), "StatefulSet").at("/spec/template");
+
+        assertThat(pod.at("/metadata/labels"))
+                .allSatisfy(label -> assertThat(label.asText()).matches("[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?"));
+        assertThat(pod.at("/spec/containers/0/image").asText()).isEqualTo("walnut:1.2.3_abc");
+    }
+
+    @Test
+    void aRecoveryMayTakeAnHour() throws IOException {
+        JsonNode probe = only(render(ISSUER), "StatefulSet").at("/spec/template/spec/containers/0/startupProbe");
+
+        assertThat(probe.at("/periodSeconds").asInt()
+                        * probe.at("/failureThreshold").asInt())
+                .isEqualTo(3600);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "tls: {issuerRef: {name: ca}, existingSecret: nodes} | remove one or the other",
+                "tls: {issuerRef: {name: ca}, enabled: false} | need TLS",
+                "{tls: {existingSecret: nodes}, metrics: {serviceMonitor: {enabled: true}}} | Set metrics.serviceMonitor.tlsSecret",
+                "replicaCount: 4 | replicaCount"
+            })
+    void valuesThatCannotWorkAreRefused(String values, String reason) {
+        assertThatThrownBy(() -> render(values)).hasMessageContaining(reason);
+    }
+
+    private static boolean selects(JsonNode selector, JsonNode object) {
+        return object.at("/metadata/labels")
+                .properties()
+                .containsAll(selector.at("/matchLabels").properties());
+    }
+
+    private List<JsonNode> render(String values) throws IOException {
+        return render(CHART, values);
+    }
+
+    private List<JsonNode> render(Path chart, String values) throws IOException {
+        return resources(new Helm(chart)
+                .template()
+                .withName("walnut")
+                .withNamespace("logs")
+                .withValuesFile(Files.writeString(directory.resolve("values.yaml"), values)));
+    }
+}
