@@ -11,6 +11,7 @@ cluster:
     - {id: n1, peer-address: "host1:7421", client-address: "host1:7420"}
     - {id: n2, peer-address: "host2:7421", client-address: "host2:7420"}
     - {id: n3, peer-address: "host3:7421", client-address: "host3:7420"}
+  # join: always              # set this once the cluster runs, so that empty disks never found a second one
 tls:
   dir: /etc/walnut/tls        # ca.crt, tls.crt and tls.key of this node: see SECURITY.md
   # allow-plaintext: true     # instead of dir, if everyone who reaches the ports may do everything

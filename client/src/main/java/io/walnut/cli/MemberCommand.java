@@ -135,6 +135,12 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
                     return now;
                 }
                 if (!added.obstacle().isEmpty() && !added.obstacle().equals(said)) {
+                    if (said.isEmpty()) {
+                        say(
+                                "the cluster continues with this change after Ctrl-C or --wait. To correct an address, repeat the"
+                                        + " command with HOST:PEER_PORT:CLIENT_PORT; to cancel, run 'walnut cluster remove "
+                                        + id + "'");
+                    }
                     said = added.obstacle();
                     say("waiting: " + said);
                 }

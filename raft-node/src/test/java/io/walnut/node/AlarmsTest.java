@@ -72,7 +72,7 @@ class AlarmsTest {
 
             assertThatThrownBy(() -> alarms.clear("n3", "fire"))
                     .isInstanceOf(WalnutException.InvalidRequest.class)
-                    .hasMessageContaining("no-space");
+                    .hasMessageContainingAll("'fire'", "no-space");
             assertThat(alarms.clear("n3", "clock")).isFalse();
             Members.await(
                     "n1 and n2 know that it is cleared",

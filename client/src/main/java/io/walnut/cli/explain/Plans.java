@@ -16,10 +16,12 @@ public final class Plans {
         Answer election = Questions.whyNoLeader(now);
         List<String> steps = new ArrayList<>();
         now.silent()
-                .forEach(
-                        (id, why) -> steps.add(
-                                "waits for you to start " + id + " (" + why
-                                        + "), and then sends it what it has missed; if its machine is gone, run 'walnut cluster replace'"));
+                .forEach((id, why) -> steps.add(
+                        "waits for you to start " + id + " (" + why + "), and then sends it what it has missed; "
+                                + (now.voters().contains(id)
+                                        ? "if its machine is gone, run 'walnut cluster replace'"
+                                        : "if it runs, correct its address with 'walnut cluster add', or run 'walnut cluster remove "
+                                                + id + "'")));
         now.answers().forEach((id, member) -> steps.addAll(stepsOf(member, Questions.lag(before, now, id))));
         if (!election.ok()) {
             return new Answer(false, "first the cluster needs a leader: " + election.summary(), steps);

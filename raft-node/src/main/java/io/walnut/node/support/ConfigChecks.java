@@ -36,9 +36,16 @@ final class ConfigChecks {
         if (count < 3) {
             return members.warn("this cluster tolerates no failure; use three members in production");
         }
-        return count % 2 == 0
-                ? members.warn(count + " members tolerate no more failures than " + (count - 1) + "; use an odd number")
-                : members;
+        if (count % 2 == 0) {
+            return members.warn(
+                    count + " members tolerate no more failures than " + (count - 1) + "; use an odd number");
+        }
+        if (Files.isDirectory(config.dataDir().resolve("raft"))) {
+            return members.warn(
+                    "this node has data, but would help to found a new cluster if a majority lost their disks;"
+                            + " once the cluster runs, set cluster.join to always");
+        }
+        return members;
     }
 
     private static Finding dataDirectory(Path directory) {

@@ -19,8 +19,10 @@ final class NetVerdicts {
     private NetVerdicts() {}
 
     static Finding onlyReached(String name, long connectUs) {
-        return Finding.ok(name, "connected in " + time(connectUs) + "; no selftest listens, so nothing more is known")
-                .with("connect_us", connectUs);
+        return Finding.ok(name, "connected in " + time(connectUs) + ", but no selftest listens")
+                .with("connect_us", connectUs)
+                .warn(
+                        "round trip, bandwidth and clock were not measured; run 'walnut selftest net --listen' there, or run this command without addresses against a running cluster");
     }
 
     static Finding roundTrip(String name, long p50Us, long maxUs) {

@@ -112,6 +112,15 @@ class ConfigCommandTest {
     }
 
     @Test
+    void aNodeWithDataThatWouldFoundAClusterAgainIsAWarning() throws Exception {
+        assertThat(validate().verdicts()).contains("members ok");
+        Files.createDirectories(directory.resolve("data/raft"));
+
+        assertThat(validate().verdicts()).contains("members warn");
+        assertThat(validate("--set=cluster.join=always").verdicts()).contains("members ok");
+    }
+
+    @Test
     void aCertificateWarnsInItsLastWeekAndFailsAfterIt() throws Exception {
         NodeConfig config = NodeConfig.load(file, Map.of(), Map.of());
 

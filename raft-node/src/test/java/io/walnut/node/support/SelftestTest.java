@@ -90,7 +90,7 @@ class SelftestTest {
 
             assertThat(run.verdicts())
                     .containsExactly(
-                            "n2 peer 127.0.0.1:" + other.getLocalPort() + " ok",
+                            "n2 peer 127.0.0.1:" + other.getLocalPort() + " warn",
                             "n2 client 127.0.0.1:" + closed + " fail");
             try (Socket probe = other.accept()) {
                 assertThat(probe.getInputStream().readAllBytes()).isEmpty();

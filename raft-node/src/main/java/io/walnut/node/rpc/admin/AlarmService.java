@@ -10,6 +10,7 @@ import io.walnut.protocol.admin.v1.AlarmList;
 import io.walnut.protocol.admin.v1.AlarmServiceGrpc;
 import io.walnut.protocol.admin.v1.ClearAlarmRequest;
 import io.walnut.protocol.admin.v1.ListAlarmsRequest;
+import io.walnut.text.Printable;
 import java.util.List;
 
 /** Lists and clears alarms. */
@@ -31,8 +32,8 @@ final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
     public void clearAlarm(ClearAlarmRequest request, StreamObserver<AlarmList> client) {
         AdminServices.answer(errors, client, () -> {
             Alarm.Kind kind = Alarm.Kind.named(request.getKind())
-                    .orElseThrow(() -> RequestException.invalid(
-                            "there is no such kind of alarm; expected one of " + List.of(Alarm.Kind.values())));
+                    .orElseThrow(() -> RequestException.invalid("found the alarm '" + Printable.of(request.getKind())
+                            + "', expected one of " + List.of(Alarm.Kind.values())));
             if (!group.isReadyLeader()) {
                 throw errors.notLeader(group.status().nodeId(), group.leader());
             }

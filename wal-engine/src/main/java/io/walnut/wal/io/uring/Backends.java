@@ -107,7 +107,8 @@ public final class Backends {
             throw new IOException("io_uring is required by " + wanted.by + " but cannot be used in " + directory + ": "
                     + obstacle + "; fix that, or set the backend to auto or portable");
         }
-        return FileChannelStorage.at(directory, pastPageCache, "io_uring cannot be used: " + obstacle);
+        return FileChannelStorage.at(
+                directory, pastPageCache, (pastPageCache ? "io_uring cannot be used: " : "") + obstacle);
     }
 
     private static Wanted overridden(Backend wanted) {
