@@ -26,6 +26,8 @@ import picocli.CommandLine.Spec;
 
 /** The cluster that {@code promote} or {@code restore} creates, and the configuration files of its members. A mixin. */
 final class NewCluster {
+    private static final String LOOPBACK = "localhost";
+
     @Option(
             names = "--peers",
             required = true,
@@ -84,8 +86,11 @@ final class NewCluster {
         keys.put("cluster.id", clusterId);
         keys.put("cluster.peers", peers);
         keys.put("node.id", member.id());
-        keys.put("node.data-dir", directory + (member.equals(members.getFirst()) ? "" : "-" + member.id()));
-        if (member.peer().host().matches("localhost|127(\\.\\d+){3}|::1")) {
+        boolean firstOnItsMachine = members.stream()
+                .takeWhile(other -> !other.equals(member))
+                .noneMatch(other -> machine(other).equals(machine(member)));
+        keys.put("node.data-dir", directory + (firstOnItsMachine ? "" : "-" + member.id()));
+        if (machine(member).equals(LOOPBACK)) {
             keys.put("node.bind-host", member.peer().host());
         }
         keys.put("client.port", Integer.toString(member.client().port()));
@@ -96,14 +101,19 @@ final class NewCluster {
         return keys;
     }
 
+    private static String machine(PeerConfig member) {
+        String host = member.peer().host();
+        return host.matches("127(\\.\\d+){3}|::1") ? LOOPBACK : host;
+    }
+
     private static Path file(NodeConfig first, PeerConfig member) {
         return first.dataDir().resolve("walnut-" + member.id() + ".yaml");
     }
 
     void writeFiles(NodeConfig first) throws IOException {
         for (PeerConfig member : first.peers()) {
-            StringBuilder yaml =
-                    new StringBuilder("# Keep cluster.id: it tells empty members to wait for the promoted records.\n");
+            StringBuilder yaml = new StringBuilder(
+                    "# Keep cluster.id: it tells empty members to wait for the first one's records.\n");
             keys(first.dataDir(), first.clusterId(), first.peers(), member)
                     .forEach((key, value) -> yaml.append(key)
                             .append(": ")
@@ -131,6 +141,7 @@ final class NewCluster {
         out.println(first.dataDir() + " is now member " + first.nodeId() + " of cluster " + first.clusterId() + ".");
         out.println("Start each member on its machine with its file, in any order:");
         files.forEach(file -> out.println("  walnut server --config " + file));
+        out.println("Keep the files outside the data directory, for example as /etc/walnut/walnut.yaml.");
         out.println(lead);
         out.println("  Walnut.connect(\"" + endpoints + "\")");
     }

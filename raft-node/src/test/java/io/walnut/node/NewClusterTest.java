@@ -1,0 +1,25 @@
+package io.walnut.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.config.NodeConfig;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class NewClusterTest {
+    @ParameterizedTest
+    @CsvSource({"h1, h2, ''", "h1, h1, -n2", "localhost, 127.0.0.2, -n2"})
+    void onlyASecondMemberOnOneMachineGetsAnotherDirectory(
+            String first, String second, String suffix, @TempDir Path directory) throws Exception {
+        NewCluster cluster = new NewCluster();
+        cluster.peers = "n1=" + first + ":7421:7420,n2=" + second + ":7431:7430";
+        cluster.writeFiles(cluster.first(directory));
+
+        assertThat(NodeConfig.load(directory.resolve("walnut-n2.yaml"), Map.of(), Map.of())
+                        .dataDir())
+                .hasToString(directory + suffix);
+    }
+}
