@@ -72,6 +72,7 @@ access:
   existingSecret: ""
 
 # Further configuration of every node, as in walnut.yaml (docs/CONFIGURATION.md), e.g. wal: {segment-size: 64MiB}.
+# Change ports with `ports`, not here, so that the services follow.
 config: {}
 
 # Further environment variables of all containers, e.g. [{name: WALNUT_LOG_LEVEL, value: DEBUG}].

@@ -73,7 +73,12 @@ spec:
             - name: WALNUT_PEERS
               valueFrom: {configMapKeyRef: {name: {{ include "walnut.name" . }}-members, key: peers}}
             - name: FOUNDED
+              {{- /* start.sh sets cluster.join in the environment, which takes precedence over the file. */}}
+              {{- if eq (dig "cluster" "join" (get .Values.config "cluster.join") .Values.config | toString | lower) "always" }}
+              value: "true"
+              {{- else }}
               valueFrom: {configMapKeyRef: {name: {{ include "walnut.name" . }}-founded, key: founded, optional: true}}
+              {{- end }}
             - name: WALNUT_HTTP_PORT
               value: {{ dig "http" "port" .Values.ports.http .Values.config | int | quote }}
             - name: WALNUT_DATA_DIR

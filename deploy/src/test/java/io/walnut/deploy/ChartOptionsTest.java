@@ -37,6 +37,16 @@ class ChartOptionsTest {
                 .isEqualTo(pods);
     }
 
+    @ParameterizedTest
+    @CsvSource({"'', ''", "'config: {cluster: {join: always}}', true", "'config: {cluster.join: always}', true"})
+    void joinAlwaysInTheValuesTakesThePlaceOfTheFoundedConfigMap(String values, String founded) throws IOException {
+        JsonNode node = only(render(ISSUER + values), "StatefulSet").at("/spec/template/spec/containers/0");
+        JsonNode variable = Manifests.environment(node, "FOUNDED");
+
+        assertThat(variable.path("value").asText()).isEqualTo(founded);
+        assertThat(variable.has("valueFrom")).isEqualTo(founded.isEmpty());
+    }
+
     @Test
     void scalingChangesNeitherThePodsNorTheirCertificate() throws IOException {
         List<JsonNode> three = render(ISSUER);
