@@ -68,7 +68,9 @@ class DamagedLeaderTest {
             walnut.append(LOG, Record.of("meanwhile".getBytes(StandardCharsets.UTF_8)));
             Await.until(
                     "the leader repairs the record",
-                    () -> Files.readString(leader.outputFile()).contains(" fetched=1 "));
+                    () -> Files.readString(leader.outputFile())
+                            .lines()
+                            .anyMatch(line -> line.matches(".* repaired lsn=\\S+ fetched=1")));
             List<String> records = LogContent.of(walnut, LOG);
             assertThat(records).hasSizeGreaterThan(RECORDS);
             assertThat(LogContent.at(walnut, follower, LOG, records.size())).isEqualTo(records);

@@ -9,7 +9,6 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
-import io.walnut.wal.tool.WalLook;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -155,11 +154,12 @@ class FlippedBitsTest {
         }
     }
 
-    private void assertFilesAreWhole() throws IOException {
+    private void assertFilesAreWhole() throws Exception {
         cluster.stop();
         for (NodeLayout node : cluster.nodes()) {
-            assertThat(WalLook.verify(group(node.id()).resolve("wal")).report().holes())
-                    .isEmpty();
+            Program.Ended verified =
+                    Program.run("wal", "verify", node.dataDirectory().toString(), "--output", "json");
+            assertThat(verified.expect(0).out()).contains("\"lost\":[]");
             assertThat(group(node.id()))
                     .as("no node has given up its log")
                     .isDirectoryNotContaining("glob:**/damaged-*");

@@ -15,7 +15,6 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
-import io.walnut.wal.io.PastCache;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -148,7 +147,11 @@ class LargeNodeBench {
                     }
                     out.force(true);
                 });
-                PastCache.forget(file);
+                assertThat(new ProcessBuilder("dd", "if=" + file, "iflag=nocache", "count=0")
+                                .start()
+                                .waitFor())
+                        .as("dd drops the file from the page cache")
+                        .isZero();
                 double copying = seconds(() -> {
                     Files.copy(file, Channels.newOutputStream(copy));
                     copy.force(true);

@@ -6,19 +6,16 @@ import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ProcessCluster;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.chaos.process.QuickStart;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Healing fails unless all nodes become ready and whole, and their hashes agree. */
 @Tag("slow")
-@ExtendWith(QuickStart.class)
 class RewriteKillsTest {
     private static final int KILLS = Integer.getInteger("walnut.kills", 40);
     private static final long SEED = Long.getLong("walnut.seed", 1);
