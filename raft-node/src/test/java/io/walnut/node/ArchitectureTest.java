@@ -44,19 +44,21 @@ class ArchitectureTest {
                     "io.walnut.node.door",
                     "io.walnut.node.http",
                     "io.walnut.node.rpc",
+                    "io.walnut.node.raft.entry",
                     "io.walnut.node.raft.transport.wire")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("..io.netty..");
 
     @ArchTest
-    static final ArchRule theWireKnowsOnlyTheDoor = classes()
+    static final ArchRule theWireKnowsOnlyTheDoorAndEntries = classes()
             .that()
             .resideInAPackage("io.walnut.node.raft.transport.wire")
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage(
                     "io.walnut.node.raft.transport.wire",
+                    "io.walnut.node.raft.entry",
                     "io.walnut.node.door",
                     "io.walnut.node.security",
                     "io.grpc.netty.shaded.io.netty..",

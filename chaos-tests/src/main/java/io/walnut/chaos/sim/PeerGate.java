@@ -34,7 +34,8 @@ final class PeerGate implements PeerCall.Interceptor {
     }
 
     @Override
-    public CompletableFuture<MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+    public CompletableFuture<MessageLite> intercept(PeerCall borrowed, PeerCall.Handler next) {
+        PeerCall call = borrowed.copy();
         CompletableFuture<MessageLite> answer = new CompletableFuture<>();
         List<Duration> copies = net.next(new Link(call.from(), self));
         if (copies.isEmpty()) {

@@ -1,9 +1,9 @@
 package io.walnut.chaos.bugs;
 
+import io.walnut.node.raft.entry.Entry;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.jboss.byteman.rule.Rule;
 
@@ -21,7 +21,7 @@ public class RaftBugs extends BugHelper {
     }
 
     /** As if the last of these entries were durable. */
-    public CompletableFuture<Long> lastOf(List<LogEntryProto> entries) {
-        return CompletableFuture.completedFuture(entries.getLast().getIndex());
+    public CompletableFuture<Long> lastOf(List<Entry> entries) {
+        return CompletableFuture.completedFuture(entries.getLast().index());
     }
 }

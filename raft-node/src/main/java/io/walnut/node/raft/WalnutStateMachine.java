@@ -205,18 +205,20 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
 
     @Override
     public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
-        return CompletableFuture.completedFuture(
-                Message.valueOf(UnsafeByteOperations.unsafeWrap(apply(transaction.getLogEntry()))));
+        LogEntryProto entry = transaction.getLogEntry();
+        ByteString command = entry.getStateMachineLogEntry().getLogData();
+        ByteBuffer result = apply(entry.getTerm(), entry.getIndex(), command.asReadOnlyByteBuffer());
+        return CompletableFuture.completedFuture(Message.valueOf(UnsafeByteOperations.unsafeWrap(result)));
     }
 
     @Override
-    public ByteBuffer apply(LogEntryProto entry) {
-        ByteString command = entry.getStateMachineLogEntry().getLogData();
-        ByteBuffer result = state.apply(entry.getIndex(), command.asReadOnlyByteBuffer());
-        bytesSinceSnapshot.addAndGet(command.size());
-        updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
-        applied.advance(entry.getIndex());
-        onChange.accept(entry.getIndex());
+    public ByteBuffer apply(long term, long index, ByteBuffer command) {
+        int size = command.remaining();
+        ByteBuffer result = state.apply(index, command);
+        bytesSinceSnapshot.addAndGet(size);
+        updateLastAppliedTermIndex(term, index);
+        applied.advance(index);
+        onChange.accept(index);
         return result;
     }
 

@@ -98,9 +98,8 @@ class ForgetfulDiskTest {
         lost = (to, call) -> to.equals(behind) && call.lane() == Lane.DATA;
         cluster.submit("late");
         wipe(wiped);
-        lost = lost.or((_, call) -> call.request() instanceof AppendEntriesRequestProto request
-                && request.getEntriesCount() > 0
-                && request.getEntries(0).getIndex() == 1);
+        lost = lost.or((_, call) ->
+                !call.entries().isEmpty() && call.entries().getFirst().index() == 1);
         cluster.start(wiped);
         await("the first entry", () -> cluster.node(wiped).status().durableIndex() >= 0);
         cluster.stop(wiped);
@@ -376,7 +375,8 @@ class ForgetfulDiskTest {
                 call.connection(),
                 LeaderNote.of(request)
                         .map(note -> new LeaderNote(note.lastEntry(), null).addTo(bare))
-                        .orElse(request));
+                        .orElse(request),
+                call.entries());
     }
 
     private void stand(String id) {

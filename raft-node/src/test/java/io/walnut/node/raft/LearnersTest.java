@@ -4,6 +4,7 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.raft.members.Orders;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
@@ -173,8 +174,8 @@ class LearnersTest {
     }
 
     private static boolean hasConfiguration(PeerCall call, int voters) {
-        return call.request() instanceof AppendEntriesRequestProto request
-                && request.getEntriesList().stream()
-                        .anyMatch(entry -> entry.getConfigurationEntry().getPeersCount() == voters);
+        return call.entries().stream()
+                .anyMatch(entry ->
+                        assertDoesNotThrow(entry::parse).getConfigurationEntry().getPeersCount() == voters);
     }
 }

@@ -75,7 +75,7 @@ class LogAppenderFailureTest {
         AtomicInteger failures = new AtomicInteger();
         CodeInjectionForTesting.put("walnut.send-entries", (_, _, arguments) -> {
             if (arguments[0] instanceof AppendEntriesRequestProto request
-                    && request.getEntriesCount() > 0
+                    && !((List<?>) arguments[1]).isEmpty()
                     && request.getServerRequest().getReplyId().toStringUtf8().equals(first)
                     && failures.getAndIncrement() == 0) {
                 throw new AssertionError("planted");
@@ -152,7 +152,8 @@ class LogAppenderFailureTest {
             if (call.request() instanceof InstallSnapshotRequestProto) {
                 increment(snapshots, member);
             }
-            if (call.request() instanceof AppendEntriesRequestProto request && request.getEntriesCount() == 0) {
+            if (call.request() instanceof AppendEntriesRequestProto
+                    && call.entries().isEmpty()) {
                 increment(heartbeats, member);
             }
             return next.handle(call);

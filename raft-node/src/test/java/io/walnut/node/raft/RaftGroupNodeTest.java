@@ -183,7 +183,7 @@ class RaftGroupNodeTest {
         @Override
         public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
             seen.incrementAndGet();
-            return CompletableFuture.completedFuture(call)
+            return CompletableFuture.completedFuture(call.copy())
                     .thenComposeAsync(same -> next.handle(same).thenApply(MessageLite.class::cast));
         }
     }

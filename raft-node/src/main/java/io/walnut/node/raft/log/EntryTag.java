@@ -16,7 +16,11 @@ public final class EntryTag {
     private EntryTag() {}
 
     public static long of(LogEntryProto entry) {
-        return entry.getTerm() << 8 | entry.getLogEntryBodyCase().getNumber();
+        return of(entry.getTerm(), entry.getLogEntryBodyCase());
+    }
+
+    static long of(long term, LogEntryBodyCase kind) {
+        return term << 8 | kind.getNumber();
     }
 
     /** Returns the entry's term. */

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.log;
 
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.wal.WalStorageFullException;
 import java.io.IOException;
 import java.util.List;
@@ -8,7 +9,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.impl.RaftLogSeam;
-import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.AutoCloseableLock;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +27,7 @@ final class LeaderEntries {
         AutoCloseableLock writeLock();
 
         /** Appends entries that follow the last one. Called with the write lock. */
-        CompletableFuture<Long> write(List<LogEntryProto> entries) throws WalStorageFullException;
+        CompletableFuture<Long> write(List<Entry> entries) throws WalStorageFullException;
 
         /** Removes all entries from this index on. Called with the write lock. */
         void truncateFrom(long index) throws WalStorageFullException;
@@ -61,7 +61,7 @@ final class LeaderEntries {
      * leader cannot be deposed. Whether the entries may be acknowledged is checked after they have become visible, so that a
      * later vote takes them into account.
      */
-    CompletableFuture<Long> append(List<LogEntryProto> entries) {
+    CompletableFuture<Long> append(List<Entry> entries) {
         LeaderRequest request = LeaderRequest.running();
         last = request;
         Optional<CompletableFuture<Long>> taken = take(entries, request, false);
@@ -90,20 +90,20 @@ final class LeaderEntries {
 
     /** Returns nothing, and does nothing, if entries contradict the log and {@code mayTruncate} is false. */
     private Optional<CompletableFuture<Long>> take(
-            List<LogEntryProto> entries, @Nullable LeaderRequest request, boolean mayTruncate) {
+            List<Entry> entries, @Nullable LeaderRequest request, boolean mayTruncate) {
         try (AutoCloseableLock _ = target.writeLock()) {
             if (request != null && request.previous != null && visible.contradict(request.previous)) {
                 return Optional.of(CompletableFuture.failedFuture(new IOException(name + ": the entry before those of "
                         + request + " was truncated meanwhile; the log ends at " + visible.lastTermIndex())));
             }
             int fresh = knownEntries(entries);
-            if (fresh < entries.size() && entries.get(fresh).getIndex() <= visible.last()) {
+            if (fresh < entries.size() && entries.get(fresh).index() <= visible.last()) {
                 if (!mayTruncate) {
                     return Optional.empty();
                 }
-                LogEntryProto first = entries.get(fresh);
-                if (visible.isUnreadable(first.getIndex())) {
-                    target.withoutVote(first.getIndex(), () -> cutOff(first));
+                Entry first = entries.get(fresh);
+                if (visible.isUnreadable(first.index())) {
+                    target.withoutVote(first.index(), () -> cutOff(first));
                 } else {
                     cutOff(first);
                 }
@@ -113,7 +113,7 @@ final class LeaderEntries {
                 return Optional.of(
                         entries.isEmpty()
                                 ? CompletableFuture.completedFuture(RaftLog.INVALID_LOG_INDEX)
-                                : flushed.whenDurable(entries.getLast().getIndex()));
+                                : flushed.whenDurable(entries.getLast().index()));
             }
             CompletableFuture<Long> written = target.write(entries.subList(fresh, entries.size()));
             if (refusing) {
@@ -121,7 +121,7 @@ final class LeaderEntries {
                 LOG.info(
                         "{}: there is room again, accepts entries from {} on",
                         name,
-                        entries.get(fresh).getIndex());
+                        entries.get(fresh).index());
             }
             return Optional.of(written);
         } catch (WalStorageFullException e) {
@@ -134,11 +134,11 @@ final class LeaderEntries {
     }
 
     /** Removes the entries that {@code entry} contradicts, and fails their commands. */
-    private void cutOff(LogEntryProto entry) throws WalStorageFullException {
-        long index = entry.getIndex();
+    private void cutOff(Entry entry) throws WalStorageFullException {
+        long index = entry.index();
 
         if (target.isCommitted(index)) {
-            throw new IllegalStateException(name + ": the leader's entry " + index + " of term " + entry.getTerm()
+            throw new IllegalStateException(name + ": the leader's entry " + index + " of term " + entry.term()
                     + " contradicts a committed one of " + visible.termIndex(index));
         }
         for (long gone = index; gone <= visible.last(); gone++) {
@@ -161,9 +161,9 @@ final class LeaderEntries {
     }
 
     /** Returns how many of the entries, from the first on, are in the log. */
-    private int knownEntries(List<LogEntryProto> entries) {
+    private int knownEntries(List<Entry> entries) {
         for (int i = 0; i < entries.size(); i++) {
-            if (visible.contradict(TermIndex.valueOf(entries.get(i)))) {
+            if (visible.contradict(entries.get(i).termIndex())) {
                 return i;
             }
         }

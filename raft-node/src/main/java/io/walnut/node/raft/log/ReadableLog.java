@@ -2,11 +2,14 @@ package io.walnut.node.raft.log;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.AppendTraces;
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.log.VisibleEntries.Bounds;
 import io.walnut.wal.Wal;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -63,8 +66,33 @@ public abstract class ReadableLog extends RaftLogBase implements Applier.Cache {
     }
 
     @Override
-    public @Nullable LogEntryProto cached(long index) {
+    public @Nullable LogEntryProto cached(long index) throws IOException {
+        try (Entry entry = visible.cached(index)) {
+            return entry == null ? null : entry.parse();
+        }
+    }
+
+    @Override
+    public boolean applyCached(long index, Applier.Commands commands) {
+        try (Entry entry = visible.cached(index)) {
+            if (entry == null || entry.kind() != LogEntryBodyCase.STATEMACHINELOGENTRY) {
+                return false;
+            }
+            commands.apply(
+                    entry.term(), index, EntryBytes.command(entry.bytes()).orElseGet(() -> ByteBuffer.allocate(0)));
+            return true;
+        }
+    }
+
+    /** Returns an entry without parsing it, if it is in memory. The caller must release it. */
+    public @Nullable Entry serializedIfCached(long index) {
         return visible.cached(index);
+    }
+
+    /** Returns an entry without parsing it, or null if there is none. May wait for the disk. The caller must release it. */
+    public @Nullable Entry serialized(long index) throws IOException {
+        checkLogState();
+        return visible.serialized(index, index <= getLastCommittedIndex());
     }
 
     @Override

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.log;
 
+import io.walnut.node.raft.entry.Entry;
 import java.util.concurrent.atomic.AtomicReferenceArray;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +12,7 @@ final class RecentEntries {
     private static final long SPARE_BYTES = 1 << 20;
     private static final int SPARE_ENTRIES = 128;
 
-    private final AtomicReferenceArray<@Nullable LogEntryProto> slots;
+    private final AtomicReferenceArray<@Nullable Entry> slots;
     private final int mask;
     private volatile long applied = -1;
     private final long maxBytes;
@@ -32,13 +32,13 @@ final class RecentEntries {
     }
 
     /** Adds the entry, whose index must follow the last one. */
-    void put(LogEntryProto entry) {
-        long index = entry.getIndex();
-        bytes += entry.getSerializedSize();
+    void put(Entry entry) {
+        long index = entry.index();
+        bytes += entry.size();
         while (first < index && (bytes > maxBytes || index - first > mask || isSpare(index))) {
             drop(first++);
         }
-        slots.set((int) index & mask, entry);
+        slots.set((int) index & mask, entry.retain());
         end = index + 1;
     }
 
@@ -47,7 +47,7 @@ final class RecentEntries {
         applied = index;
     }
 
-    /** The garbage collector copies what is held here while all threads wait, so only a few applied entries stay, for a slower follower. */
+    /** The garbage collector copies the objects of a leader's entries while all threads wait, so only a few applied entries stay, for a slower follower. */
     private boolean isSpare(long newest) {
         return first <= applied && (bytes > SPARE_BYTES || newest - first > SPARE_ENTRIES);
     }
@@ -71,16 +71,18 @@ final class RecentEntries {
         end = index;
     }
 
+    /** The caller must release the result. */
     @Nullable
-    LogEntryProto get(long index) {
-        LogEntryProto entry = slots.get((int) index & mask);
-        return entry != null && entry.getIndex() == index ? entry : null;
+    Entry get(long index) {
+        Entry entry = slots.get((int) index & mask);
+        return entry != null && entry.index() == index && entry.tryRetain() ? entry : null;
     }
 
     private void drop(long index) {
-        LogEntryProto entry = slots.getAndSet((int) index & mask, null);
+        Entry entry = slots.getAndSet((int) index & mask, null);
         if (entry != null) {
-            bytes -= entry.getSerializedSize();
+            bytes -= entry.size();
+            entry.close();
         }
     }
 }

@@ -1,5 +1,7 @@
 package io.walnut.node.raft.log;
 
+import io.walnut.node.raft.entry.Entry;
+import io.walnut.node.raft.entry.Memory;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
@@ -8,6 +10,9 @@ import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.LogEntryHeader;
@@ -95,15 +100,15 @@ final class VisibleEntries {
      * @param batch any batch, which is overwritten
      * @param staged whether the caller syncs it
      */
-    void append(LogEntryProto entry, Batch batch, boolean staged) throws WalException {
+    void append(Entry entry, Batch batch, boolean staged) throws WalException {
         Bounds old = bounds;
-        long index = entry.getIndex();
+        long index = entry.index();
         if (index != old.last + 1) {
             throw new IllegalStateException(name + ": entry " + index + " does not follow " + old.last);
         }
-        long tag = EntryTag.of(entry);
+        long tag = EntryTag.of(entry.term(), entry.kind());
         batch.clear();
-        batch.add(tag, entry.getSerializedSize(), target -> EntryBytes.encode(entry, target));
+        batch.add(tag, entry.bytes());
         long lsn = staged ? wal.stage(batch) : wal.enqueue(batch);
         if (lsn != index) {
             throw new MisplacedException(name + ": entry " + index + " was given LSN " + lsn);
@@ -111,6 +116,11 @@ final class VisibleEntries {
         tags.put(index, tag);
         recent.put(entry);
         bounds = new Bounds(old.first, index, old.before);
+    }
+
+    /** Frees the memory of the cache, after the last append. */
+    void close() {
+        recent.reset(bounds.last + 1);
     }
 
     /** Loads an entry's tag from the WAL into the cache. To be called in order, up to the last entry, before any is added. */
@@ -135,9 +145,9 @@ final class VisibleEntries {
         return bounds.last;
     }
 
-    /** Returns the entry if it is in memory. */
+    /** Returns the entry if it is in memory. The caller must release it. */
     @Nullable
-    LogEntryProto cached(long index) {
+    Entry cached(long index) {
         return recent.get(index);
     }
 
@@ -149,15 +159,48 @@ final class VisibleEntries {
     /** Returns the entry, or null if there is none. A purged entry is found for as long as the WAL has it. */
     @Nullable
     LogEntryProto get(long index) throws IOException {
-        LogEntryProto entry = recent.get(index);
-        if (entry != null) {
-            return entry;
+        try (Entry entry = recent.get(index)) {
+            return entry != null ? entry.parse() : ifStored(index, () -> load(index));
         }
+    }
+
+    /**
+     * Like {@link #get}, but does not parse. The caller must release the entry.
+     *
+     * @param committed whether it may refer to a mapped file, which a truncation would take away
+     */
+    @Nullable
+    Entry serialized(long index, boolean committed) throws IOException {
+        Entry entry = recent.get(index);
+        return entry != null ? entry : ifStored(index, () -> damage.noticing(index, () -> stored(index, committed)));
+    }
+
+    private Entry stored(long index, boolean mapped) throws WalException {
+        List<Runnable> releases = new ArrayList<>(1);
+        Memory memory = new Memory(() -> releases.forEach(Runnable::run));
+        ByteBuffer bytes =
+                mapped ? wal.borrow(index, releases::add) : wal.read(index).payload();
+        try {
+            if (!bytes.hasRemaining()) {
+                throw lost(index);
+            }
+            return Entry.at(bytes, memory);
+        } catch (WalException | RuntimeException e) {
+            memory.release();
+            throw e;
+        }
+    }
+
+    private interface Lookup<T> {
+        T run() throws IOException;
+    }
+
+    private <T> @Nullable T ifStored(long index, Lookup<T> lookup) throws IOException {
         if (index < wal.startLsn() || index > bounds.last) {
             return null;
         }
         try {
-            return load(index);
+            return lookup.run();
         } catch (WalTrimmedException | WalRangeException e) {
             LOG.debug("{}: entry {} was removed while it was being looked up", name, index, e);
             return null;
@@ -176,9 +219,13 @@ final class VisibleEntries {
     /** Ratis must never see what stands for an accepted loss. Reporting it as damage has the log purged beyond it. */
     private static long ofEntry(long tag, long index) throws WalCorruptException {
         if (tag == EntryTag.ACCEPTED_LOSS) {
-            throw new WalCorruptException("entry " + index + " is lost");
+            throw lost(index);
         }
         return tag;
+    }
+
+    private static WalCorruptException lost(long index) {
+        return new WalCorruptException("entry " + index + " is lost");
     }
 
     @Nullable

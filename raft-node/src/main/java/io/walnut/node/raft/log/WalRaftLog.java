@@ -1,5 +1,6 @@
 package io.walnut.node.raft.log;
 
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.log.VisibleEntries.Bounds;
 import io.walnut.node.raft.state.Submission;
@@ -11,6 +12,7 @@ import io.walnut.wal.WalStorageFullException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -18,6 +20,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
 import org.apache.ratis.server.impl.RaftLogSeam;
@@ -139,8 +142,8 @@ public final class WalRaftLog extends ReadableLog {
         if (submission != null) {
             traces().add(entry.getIndex(), submission.trace());
         }
-        try {
-            return write(List.of(entry), submission != null && submission.isStaged());
+        try (Entry serialized = Entry.of(entry)) {
+            return write(List.of(serialized), submission != null && submission.isStaged());
         } catch (WalStorageFullException e) {
             fail(e); // Ratis relies on a leader's own append
             return CompletableFuture.failedFuture(e);
@@ -149,7 +152,18 @@ public final class WalRaftLog extends ReadableLog {
 
     @Override
     protected List<CompletableFuture<Long>> appendImpl(List<LogEntryProto> entries) {
-        return List.of(leaderEntries.append(entries));
+        List<Entry> serialized = new ArrayList<>(entries.size());
+        try {
+            entries.forEach(entry -> serialized.add(Entry.of(entry)));
+            return List.of(appendSerialized(serialized));
+        } finally {
+            serialized.forEach(Entry::close);
+        }
+    }
+
+    /** Appends a leader's entries. The future completes with the index of the last one when all are durable. */
+    public CompletableFuture<Long> appendSerialized(List<Entry> entries) {
+        return leaderEntries.append(entries);
     }
 
     /**
@@ -172,7 +186,7 @@ public final class WalRaftLog extends ReadableLog {
         }
 
         @Override
-        public CompletableFuture<Long> write(List<LogEntryProto> entries) throws WalStorageFullException {
+        public CompletableFuture<Long> write(List<Entry> entries) throws WalStorageFullException {
             return WalRaftLog.this.write(entries, LeaderRequest.running() != null);
         }
 
@@ -207,15 +221,20 @@ public final class WalRaftLog extends ReadableLog {
      * @throws WalStorageFullException if there is no room for an entry. It and those after it are not in the log and were never
      *     visible
      */
-    private CompletableFuture<Long> write(List<LogEntryProto> entries, boolean staged) throws WalStorageFullException {
+    private CompletableFuture<Long> write(List<Entry> entries, boolean staged) throws WalStorageFullException {
         try (AutoCloseableLock _ = writeLock()) {
             checkLogState();
             Batch batch = new Batch();
-            for (LogEntryProto entry : entries) {
-                validateLogEntry(entry);
+            for (Entry entry : entries) {
+                if (entry.kind() != LogEntryBodyCase.METADATAENTRY) { // Ratis checks nothing but the term and the index
+                    validateLogEntry(LogEntryProto.newBuilder()
+                            .setTerm(entry.term())
+                            .setIndex(entry.index())
+                            .build());
+                }
                 visible.append(entry, batch, staged);
             }
-            return flushed.whenDurable(entries.getLast().getIndex());
+            return flushed.whenDurable(entries.getLast().index());
         } catch (WalStorageFullException e) {
             throw e;
         } catch (VisibleEntries.MisplacedException e) {
@@ -361,6 +380,7 @@ public final class WalRaftLog extends ReadableLog {
         promised.close(failure.get() == null);
         super.close();
         try (AutoCloseableLock _ = writeLock()) {
+            visible.close();
             trimmer.close();
             wal.close();
         } finally {

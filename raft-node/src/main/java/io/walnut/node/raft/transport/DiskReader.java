@@ -1,6 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.door.Warnings;
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.log.WalRaftLog;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -13,7 +14,7 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
-/** Finds what a follower needs next. Only {@link #cached} does not wait for the disk. Used by one thread at a time. */
+/** Finds what a follower needs next. Only {@link #cached} does not wait for the disk. The caller must release the entries. Used by one thread at a time. */
 final class DiskReader {
     /** Larger requests would only delay the follower's first sync. A single entry may be larger. */
     private static final long REQUEST_BYTES = 1 << 20;
@@ -26,7 +27,7 @@ final class DiskReader {
     sealed interface Next {}
 
     /** Entries to send; none at the end of the log. */
-    record Entries(@Nullable TermIndex previous, List<LogEntryProto> batch) implements Next {}
+    record Entries(@Nullable TermIndex previous, List<Entry> batch) implements Next {}
 
     /** The follower needed a snapshot, and now has everything up to this entry. */
     record Installed(TermIndex last) implements Next {}
@@ -39,9 +40,9 @@ final class DiskReader {
     }
 
     /** Returns the entries of one request, as far as they are in memory. */
-    List<LogEntryProto> cached(long first, int most) {
+    List<Entry> cached(long first, int most) {
         WalRaftLog log = appender.log;
-        return log == null ? List.of() : batch(first, most, log::cached);
+        return log == null ? List.of() : batch(first, most, log::serializedIfCached);
     }
 
     /**
@@ -67,7 +68,7 @@ final class DiskReader {
                 return null;
             }
             boolean atEnd = first >= appender.getRaftLog().getNextIndex();
-            List<LogEntryProto> batch = batch(first, most, this::read);
+            List<Entry> batch = batch(first, most, this::read);
             return batch.isEmpty() && !atEnd ? null : new Entries(previous, batch);
         } catch (IOException | ExecutionException | RuntimeException e) {
             warn("cannot send what follower " + appender.getFollowerId() + " needs next", e);
@@ -79,28 +80,32 @@ final class DiskReader {
 
     private interface Source {
         @Nullable
-        LogEntryProto get(long index);
+        Entry get(long index);
     }
 
-    private List<LogEntryProto> batch(long first, int most, Source source) {
-        List<LogEntryProto> batch = new ArrayList<>();
+    private List<Entry> batch(long first, int most, Source source) {
+        List<Entry> batch = new ArrayList<>();
         long end = Math.min(appender.getRaftLog().getNextIndex(), first + Math.min(most, REQUEST_ENTRIES));
         long bytes = 0;
         for (long index = first; index < end && bytes < REQUEST_BYTES; index++) {
-            LogEntryProto entry = source.get(index);
+            Entry entry = source.get(index);
             if (entry == null) {
                 break;
             }
             batch.add(entry);
-            bytes += entry.getSerializedSize();
+            bytes += entry.size();
         }
         return batch;
     }
 
-    private @Nullable LogEntryProto read(long index) {
+    private @Nullable Entry read(long index) {
         try {
-            return appender.getRaftLog().get(index);
-        } catch (IOException e) {
+            if (appender.log != null) {
+                return appender.log.serialized(index);
+            }
+            LogEntryProto entry = appender.getRaftLog().get(index);
+            return entry == null ? null : Entry.of(entry);
+        } catch (IOException | RuntimeException e) {
             warn("cannot read entry " + index + ", which follower " + appender.getFollowerId() + " needs", e);
             return null;
         }

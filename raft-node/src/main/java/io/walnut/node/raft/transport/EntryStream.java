@@ -1,6 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.Loop;
 import java.time.Duration;
@@ -10,7 +11,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -104,11 +104,15 @@ final class EntryStream {
                 && (probing || follower.getNextIndex() < appender.getRaftLog().getNextIndex())) {
             long next = follower.getNextIndex();
             int most = probing ? 1 : Integer.MAX_VALUE;
-            List<LogEntryProto> batch = previous == null ? List.of() : disk.cached(next, most);
+            List<Entry> batch = previous == null ? List.of() : disk.cached(next, most);
             if (batch.isEmpty()) {
                 read(next, most);
             } else {
-                send(batch);
+                try {
+                    send(batch);
+                } finally {
+                    batch.forEach(Entry::close);
+                }
             }
         }
     }
@@ -126,14 +130,26 @@ final class EntryStream {
         int askedIn = attempt;
         TermIndex known = previous;
         var _ = CompletableFuture.supplyAsync(() -> disk.next(next, known, most), appender::withDisk)
-                .whenCompleteAsync(
-                        (result, failure) -> step(() -> {
+                .whenComplete((result, failure) -> {
+                    boolean offered = loop.offer(() -> {
+                        step(() -> {
                             reading = false;
                             if (askedIn == attempt) {
                                 take(result, failure);
                             }
-                        }),
-                        loop);
+                        });
+                        release(result);
+                    });
+                    if (!offered) {
+                        release(result);
+                    }
+                });
+    }
+
+    private static void release(DiskReader.@Nullable Next result) {
+        if (result instanceof DiskReader.Entries entries) {
+            entries.batch().forEach(Entry::close);
+        }
     }
 
     private void take(DiskReader.@Nullable Next result, @Nullable Throwable failure) {
@@ -156,15 +172,16 @@ final class EntryStream {
     }
 
     /** Without entries, this asks whether the follower has the previous one. */
-    private void send(List<LogEntryProto> batch) {
-        AppendEntriesRequestProto request = appender.request(previous, batch, probing);
+    private void send(List<Entry> batch) {
+        AppendEntriesRequestProto request = appender.request(previous, batch.size(), probing);
         if (appender.log != null) {
             long first = follower.getNextIndex();
             request = TraceNote.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
         }
-        CodeInjectionForTesting.execute(BEFORE_SEND, appender.getServer().getId(), follower.getId(), request);
-        previous = batch.isEmpty() ? previous : TermIndex.valueOf(batch.getLast());
-        Sent sent = new Sent(attempt, follower.getNextIndex(), previous, request.getSerializedSize());
+        CodeInjectionForTesting.execute(BEFORE_SEND, appender.getServer().getId(), follower.getId(), request, batch);
+        previous = batch.isEmpty() ? previous : batch.getLast().termIndex();
+        Sent sent =
+                new Sent(attempt, follower.getNextIndex(), previous, request.getSerializedSize() + Entry.size(batch));
         follower.increaseNextIndex(sent.first + batch.size());
         follower.updateLastRpcSendTime(false);
         notices.sent(request.getLeaderCommit(), requests > 0);
@@ -177,7 +194,7 @@ final class EntryStream {
         }
         bytes += sent.bytes;
         var _ = appender.transport
-                .call(follower.getId(), Lane.DATA, request, AppendEntriesReplyProto.class)
+                .call(follower.getId(), Lane.DATA, request, batch, AppendEntriesReplyProto.class)
                 .whenComplete((reply, failure) -> step(() -> ended(sent, reply, failure)));
     }
 

@@ -2,13 +2,11 @@ package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.log.WalRaftLog;
 import java.util.Comparator;
-import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
@@ -94,19 +92,18 @@ final class FollowerAppender extends LogAppenderBase {
     }
 
     /**
-     * Creates a request. The entries must have been read before.
+     * Creates a request for so many entries, which are sent beside it. They must have been read before.
      *
      * @param full whether to add the commit indexes of all members, and what the follower needs to notice that it has lost entries
      * @throws IllegalStateException if the term has changed, so that the entries may be those of another leader
      */
-    AppendEntriesRequestProto request(@Nullable TermIndex previous, List<LogEntryProto> batch, boolean full) {
-        long last = (previous == null ? RaftLog.INVALID_LOG_INDEX : previous.getIndex()) + batch.size();
+    AppendEntriesRequestProto request(@Nullable TermIndex previous, int count, boolean full) {
+        long last = (previous == null ? RaftLog.INVALID_LOG_INDEX : previous.getIndex()) + count;
         var request = AppendEntriesRequestProto.newBuilder()
                 .setServerRequest(header)
                 .setLeaderTerm(term)
                 .setLeaderCommit(Math.min(getRaftLog().getLastCommittedIndex(), last))
-                .setInitializing(getLeaderState().isFollowerBootstrapping(getFollower()))
-                .addAllEntries(batch);
+                .setInitializing(getLeaderState().isFollowerBootstrapping(getFollower()));
         if (previous != null) {
             request.setPreviousLog(previous.toProto());
         }

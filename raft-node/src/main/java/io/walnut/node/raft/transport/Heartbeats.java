@@ -2,7 +2,6 @@ package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.transport.wire.Lane;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -82,7 +81,7 @@ final class Heartbeats {
         TermIndex matched = appender.entries.matched();
         AppendEntriesRequestProto request;
         try {
-            request = appender.request(matched, List.of(), true);
+            request = appender.request(matched, 0, true);
         } catch (IllegalStateException e) {
             LOG.debug("{}: no longer leads", appender, e);
             return;

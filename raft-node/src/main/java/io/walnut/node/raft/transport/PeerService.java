@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.log.LeaderRequest;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.transport.wire.Lane;
@@ -7,11 +8,13 @@ import io.walnut.node.raft.transport.wire.Loop;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.net.ProtocolException;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.ReadIndexReplyProto;
@@ -44,12 +47,12 @@ final class PeerService implements PeerCall.Handler {
     @Override
     public CompletableFuture<? extends MessageLite> handle(PeerCall call) {
         if (call.lane() == Lane.DATA && !storing.isCurrent()) { // an interceptor has delayed it
-            return CompletableFuture.completedFuture(call)
+            return CompletableFuture.completedFuture(call.copy())
                     .thenComposeAsync(same -> handle(same).thenApply(MessageLite.class::cast), storing);
         }
         try {
             return switch (call.request()) {
-                case AppendEntriesRequestProto entries -> append(entries);
+                case AppendEntriesRequestProto request -> append(request, call.entries());
                 case RequestVoteRequestProto vote -> {
                     RequestVoteReplyProto given = roster.equals(Roster.NONE)
                             ? null
@@ -79,10 +82,11 @@ final class PeerService implements PeerCall.Handler {
         return server.getDivision(ProtoUtils.toRaftGroupId(header.getRaftGroupId()));
     }
 
-    private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request) throws IOException {
+    private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request, List<Entry> entries)
+            throws IOException {
         RaftServer.Division division = division(request.getServerRequest());
-        if (request.getEntriesCount() == 0 || !(division.getRaftLog() instanceof WalRaftLog log)) {
-            return server.appendEntriesAsync(request);
+        if (entries.isEmpty() || !(division.getRaftLog() instanceof WalRaftLog log)) {
+            return server.appendEntriesAsync(forRatis(request, entries));
         }
         // Runs after the other requests that have arrived, so that one sync serves them all.
         storing.execute(() -> {
@@ -90,22 +94,25 @@ final class PeerService implements PeerCall.Handler {
             LeaderSeam.synced(division); // this member may have been elected meanwhile
         });
         LeaderRequest running = LeaderRequest.of(request);
-        SteadyFollower steady = SteadyFollower.begin(division, request);
+        SteadyFollower steady = isPlain(request, entries)
+                ? SteadyFollower.begin(division, request, entries.getLast().index())
+                : null;
         if (steady == null) {
+            AppendEntriesRequestProto whole = forRatis(request, entries);
             long configuration = division.getRaftConf().getLogEntryIndex();
             try {
                 return running.run(() ->
-                        JavaUtils.callAsUnchecked(() -> server.appendEntriesAsync(request), CompletionException::new));
+                        JavaUtils.callAsUnchecked(() -> server.appendEntriesAsync(whole), CompletionException::new));
             } finally {
                 if (!roster.equals(Roster.NONE)) {
-                    MemberSeam.keepConfigurations(division, request.getEntriesList(), configuration);
+                    MemberSeam.keepConfigurations(division, whole.getEntriesList(), configuration);
                     roster.changed();
                 }
             }
         }
         CompletableFuture<Long> durable;
         try {
-            durable = running.run(() -> log.append(request.getEntriesList()).getFirst());
+            durable = running.run(() -> log.appendSerialized(entries));
         } catch (RuntimeException | Error e) {
             durable = CompletableFuture.failedFuture(e);
         }
@@ -114,5 +121,26 @@ final class PeerService implements PeerCall.Handler {
                 .setResult(AppendEntriesReplyProto.AppendResult.SUCCESS)
                 .setMatchIndex(last)
                 .build());
+    }
+
+    private static boolean isPlain(AppendEntriesRequestProto request, List<Entry> entries) {
+        long index = request.getPreviousLog().getIndex();
+        for (Entry entry : entries) {
+            if (entry.kind() == LogEntryBodyCase.CONFIGURATIONENTRY
+                    || entry.term() != request.getLeaderTerm()
+                    || entry.index() != ++index) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private static AppendEntriesRequestProto forRatis(AppendEntriesRequestProto request, List<Entry> entries)
+            throws IOException {
+        var whole = request.toBuilder();
+        for (Entry entry : entries) {
+            whole.addEntries(entry.parse());
+        }
+        return whole.build();
     }
 }

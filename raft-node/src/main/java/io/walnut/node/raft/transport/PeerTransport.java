@@ -1,6 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.door.Door;
+import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.Loop;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -10,6 +11,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -106,8 +108,17 @@ final class PeerTransport implements RaftServerRpc {
 
     /** Sends a request. The future completes in the loop of the lane. */
     <R extends MessageLite> CompletableFuture<R> call(RaftPeerId to, Lane lane, MessageLite request, Class<R> type) {
+        return call(to, lane, request, List.of(), type);
+    }
+
+    <R extends MessageLite> CompletableFuture<R> call(
+            RaftPeerId to, Lane lane, MessageLite request, List<Entry> entries, Class<R> type) {
         return links.computeIfAbsent(new Route(to, lane), this::newLink)
-                .call(setup.roster().marked(request), type, patience(request));
+                .call(
+                        setup.roster().marked(request),
+                        entries,
+                        type,
+                        patience(request).plusMillis(Entry.size(entries) / BYTES_PER_MILLI));
     }
 
     private Duration patience(MessageLite request) {

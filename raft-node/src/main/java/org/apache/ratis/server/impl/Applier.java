@@ -53,13 +53,17 @@ public final class Applier extends StateMachineUpdater {
 
     /** A state machine that needs no transaction to apply a command. */
     public interface Commands {
-        ByteBuffer apply(LogEntryProto entry);
+        /** The command is valid only during the call. */
+        ByteBuffer apply(long term, long index, ByteBuffer command);
     }
 
     /** The entries of a log that are in memory. */
     public interface Cache {
         @Nullable
-        LogEntryProto cached(long index);
+        LogEntryProto cached(long index) throws IOException;
+
+        /** Applies an entry without parsing or copying it. Returns false if it is not in memory, or holds no command. */
+        boolean applyCached(long index, Commands commands);
 
         /** Entries up to this index have been applied. */
         void applied(long index);
@@ -165,6 +169,9 @@ public final class Applier extends StateMachineUpdater {
         try {
             long begin = System.nanoTime();
             while (!stopping && isDue(log.getLastCommittedIndex()) && System.nanoTime() - begin < BORROWED_NANOS) {
+                if (applyAsFollower()) {
+                    continue;
+                }
                 LogEntryProto entry = cache.cached(applied + 1);
                 if (entry == null || entry.hasConfigurationEntry()) {
                     return;
@@ -183,11 +190,28 @@ public final class Applier extends StateMachineUpdater {
         return applied < committed && !reload.get() && failure == null;
     }
 
+    /** Returns null at a leader, where Ratis must answer the command. */
+    private @Nullable Commands withoutAnswers() {
+        return stateMachine instanceof Commands commands && !server.getInfo().isLeader() ? commands : null;
+    }
+
+    /** Returns whether the next entry was a command in memory, for whose answer no one waits. */
+    private boolean applyAsFollower() {
+        Commands commands = withoutAnswers();
+        if (commands == null || !cache.applyCached(applied + 1, commands)) {
+            return false;
+        }
+        advance(applied + 1);
+        return true;
+    }
+
     private void apply(LogEntryProto entry) throws IOException {
-        if (entry.hasStateMachineLogEntry()
-                && !server.getInfo().isLeader()
-                && stateMachine instanceof Commands commands) {
-            commands.apply(entry); // Ratis would prepare an answer that no one waits for
+        Commands commands = withoutAnswers();
+        if (commands != null && entry.hasStateMachineLogEntry()) {
+            commands.apply(
+                    entry.getTerm(),
+                    entry.getIndex(),
+                    entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer());
         } else {
             var _ = server.applyLogToStateMachine(entry); // our state machine has finished when this returns
         }
@@ -233,6 +257,9 @@ public final class Applier extends StateMachineUpdater {
                 advance(stateMachine.getLastAppliedTermIndex().getIndex());
             }
             for (long committed = log.getLastCommittedIndex(); isDue(committed) && !stopping; ) {
+                if (applyAsFollower()) {
+                    continue;
+                }
                 LogEntryProto entry = log.get(applied + 1);
                 if (!reload.get()) {
                     apply(Objects.requireNonNull(entry, "a committed entry is missing"));

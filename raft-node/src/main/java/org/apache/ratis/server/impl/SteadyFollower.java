@@ -1,7 +1,6 @@
 package org.apache.ratis.server.impl;
 
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -25,16 +24,16 @@ public final class SteadyFollower {
         this.commitIndex = commitIndex;
     }
 
-    /** Returns null unless this is the usual case. Otherwise the caller appends the entries to the log, and must call {@link #end}. */
-    public static @Nullable SteadyFollower begin(RaftServer.Division division, AppendEntriesRequestProto request) {
+    /**
+     * Returns null unless this is the usual case. Otherwise the caller appends the entries to the log, and must call {@link #end}.
+     *
+     * @param request without its entries, which the caller has checked: they have the leader's term, follow the previous entry without
+     *     a gap, and hold no configuration
+     */
+    public static @Nullable SteadyFollower begin(
+            RaftServer.Division division, AppendEntriesRequestProto request, long lastIndex) {
         RaftServerImpl server = (RaftServerImpl) division;
         long term = request.getLeaderTerm();
-        long index = request.getPreviousLog().getIndex();
-        for (LogEntryProto entry : request.getEntriesList()) {
-            if (entry.hasConfigurationEntry() || entry.getTerm() != term || entry.getIndex() != ++index) {
-                return null;
-            }
-        }
         ServerState state = server.getState();
         synchronized (server) {
             FollowerState follower = server.getRole().getFollowerState().orElse(null);
@@ -49,7 +48,7 @@ public final class SteadyFollower {
                 return null;
             }
             follower.updateLastRpcTime(FollowerState.UpdateType.APPEND_START);
-            return new SteadyFollower(server, follower, term, Math.min(request.getLeaderCommit(), index));
+            return new SteadyFollower(server, follower, term, Math.min(request.getLeaderCommit(), lastIndex));
         }
     }
 

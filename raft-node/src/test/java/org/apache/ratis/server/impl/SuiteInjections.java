@@ -46,8 +46,9 @@ final class SuiteInjections implements PeerCall.Interceptor {
         if (call.lane() == Lane.CONTROL) {
             return pass(call, next); // the connection has a thread of its own
         }
+        PeerCall later = call.copy();
         var passed = newest.getOrDefault(call.connection(), CompletableFuture.completedFuture(call))
-                .handleAsync((_, _) -> pass(call, next), THREADS);
+                .handleAsync((_, _) -> pass(later, next), THREADS);
         var _ = newest.put(call.connection(), passed);
         return passed.thenCompose(answer -> answer);
     }

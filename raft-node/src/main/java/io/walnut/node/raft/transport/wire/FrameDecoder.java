@@ -1,20 +1,35 @@
 package io.walnut.node.raft.transport.wire;
 
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
+import io.grpc.netty.shaded.io.netty.channel.RecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
+import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
+import io.walnut.node.raft.entry.Entry;
+import io.walnut.node.raft.entry.Fields;
+import io.walnut.node.raft.entry.Memory;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.apache.ratis.thirdparty.com.google.protobuf.Parser;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns the bytes of a connection into verified frames. A body is copied once, into an array to which the commands of its entries
- * then refer. After the first error, nothing more is decoded.
+ * Turns the bytes of a connection into verified frames. Each body has a buffer of its own, to which its entries refer. They are valid
+ * until the next handler returns. After the first error, nothing more is decoded.
  */
 final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     /** The limit for the first frame. */
@@ -22,48 +37,115 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     /** The largest entry that can be configured, and what surrounds it. */
     static final int MAX_BODY_BYTES = 66 << 20;
 
+    private static final int SMALLEST_READ_BYTES = 8 << 10;
+    private static final int LARGEST_READ_BYTES = 256 << 10;
+    private static final int READS_IN_A_ROW = 32;
+
     private static final byte TLS_HANDSHAKE = 0x16;
     private static final byte TLS_MAJOR_VERSION = 3;
     private static final byte[] HTTP_2 = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
 
     private final byte[] header = new byte[Frame.HEADER_BYTES];
     private final ByteBuffer fields = ByteBuffer.wrap(header);
-    private byte @Nullable [] body;
-    /** How many bytes of the header have arrived, or of the body if there is one. */
+    /** How many bytes of the header have arrived. */
     private int filled;
+    /** Has room for the next header, too, which saves a read. */
+    private @Nullable ByteBuf body;
 
+    private int length;
     private boolean first = true;
     private boolean failed;
+    /** Whether the socket reads straight into {@link #body}. With TLS it cannot. */
+    private boolean direct;
+
+    /** Returns what the socket must take its buffers from. */
+    RecvByteBufAllocator buffers() {
+        return new DefaultMaxMessagesRecvByteBufAllocator(READS_IN_A_ROW) {
+            @Override
+            public ExtendedHandle newHandle() {
+                return new MaxMessageHandle() {
+                    @Override
+                    public ByteBuf allocate(ByteBufAllocator allocator) {
+                        return direct && body != null ? body.retain() : allocator.ioBuffer(guess());
+                    }
+
+                    @Override
+                    public int guess() {
+                        return direct
+                                ? header.length - filled
+                                : Math.clamp(
+                                        body == null ? 0 : body.writableBytes(),
+                                        SMALLEST_READ_BYTES,
+                                        LARGEST_READ_BYTES);
+                    }
+                };
+            }
+        };
+    }
 
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf bytes) throws IOException {
         try {
-            while (!failed && context.channel().isOpen() && fill(body == null ? header : body, bytes)) {
-                byte[] complete = body;
-                if (complete == null) {
-                    body = new byte[bodyLength()];
-                } else {
-                    body = null;
-                    first = false;
-                    context.fireChannelRead(decode(complete));
+            ByteBuf rest = bytes;
+            if (isBody(bytes)) {
+                if (bytes.writerIndex() < length) {
+                    return;
                 }
+                rest = Unpooled.wrappedBuffer(ByteBufUtil.getBytes(bytes, length, bytes.writerIndex() - length));
             }
-        } catch (IOException e) {
+            while (!failed && context.channel().isOpen() && fill(rest, context.alloc())) {
+                pass(context);
+            }
+        } catch (IOException | RuntimeException | Error e) {
             failed = true;
+            direct = false;
             throw e;
         }
     }
 
-    /** Returns whether the target is full. */
-    private boolean fill(byte[] target, ByteBuf bytes) {
-        int count = Math.min(target.length - filled, bytes.readableBytes());
-        bytes.readBytes(target, filled, count);
-        filled += count;
-        if (filled < target.length) {
-            return false;
+    @SuppressWarnings("ReferenceEquality") // equals compares the bytes
+    private boolean isBody(ByteBuf bytes) {
+        return bytes == body;
+    }
+
+    /** Returns whether the body is complete. */
+    private boolean fill(ByteBuf bytes, ByteBufAllocator allocator) throws ProtocolException {
+        if (body == null) {
+            int count = Math.min(header.length - filled, bytes.readableBytes());
+            bytes.readBytes(header, filled, count);
+            filled += count;
+            if (filled < header.length) {
+                return false;
+            }
+            filled = 0;
+            length = bodyLength();
+            body = allocator.directBuffer(length + header.length, length + header.length);
         }
-        filled = 0;
-        return true;
+        body.writeBytes(bytes, Math.clamp(length - body.writerIndex(), 0, bytes.readableBytes()));
+        return body.writerIndex() >= length;
+    }
+
+    private void pass(ChannelHandlerContext context) throws IOException {
+        ByteBuf complete = Objects.requireNonNull(body);
+        body = null;
+        if (first) {
+            first = false;
+            direct = context.pipeline().get(SslHandler.class) == null;
+        }
+        Memory memory = Memory.of(complete);
+        try {
+            context.fireChannelRead(decode(complete.nioBuffer(0, length), memory));
+        } finally {
+            memory.release();
+        }
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext context) {
+        if (body != null) {
+            body.release();
+            body = null;
+        }
     }
 
     private int bodyLength() throws ProtocolException {
@@ -77,25 +159,50 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
                     + " nodes of the first release must be upgraded together with all others");
         }
         verify(fields.getInt(Frame.HEADER_CRC_AT), crc);
-        int length = fields.getInt(0);
+        int announced = fields.getInt(0);
         int limit = first ? MAX_GREETING_BYTES : MAX_BODY_BYTES;
-        if (length < 0 || length > limit) {
+        if (announced < 0 || announced > limit) {
             throw new ProtocolException(
-                    "found a message of " + Integer.toUnsignedString(length) + " bytes, expected at most " + limit);
+                    "found a message of " + Integer.toUnsignedString(announced) + " bytes, expected at most " + limit);
         }
-        return length;
+        return announced;
     }
 
-    private Frame decode(byte[] bytes) throws IOException {
-        verify(fields.getInt(Frame.BODY_CRC_AT), Frame.crc(ByteBuffer.wrap(bytes)));
+    private Frame decode(ByteBuffer bytes, Memory memory) throws IOException {
+        verify(fields.getInt(Frame.BODY_CRC_AT), Frame.crc(bytes.duplicate()));
         int kind = fields.getInt(Frame.KIND_AT);
         if (kind < 0 || kind >= Frame.KINDS.size()) {
             throw new ProtocolException(
                     "found a message of kind " + kind + ", expected 0 to " + (Frame.KINDS.size() - 1));
         }
-        CodedInputStream in = UnsafeByteOperations.unsafeWrap(bytes).newCodedInput();
+        Parser<? extends MessageLite> parser = Frame.KINDS.get(kind);
+        List<Entry> entries = new ArrayList<>();
+        List<ByteBuffer> parts =
+                parser.equals(AppendEntriesRequestProto.parser()) ? split(bytes, memory, entries) : List.of(bytes);
+        ByteBuffer copy = ByteBuffer.allocate(
+                parts.stream().mapToInt(ByteBuffer::remaining).sum());
+        parts.forEach(copy::put);
+        CodedInputStream in = UnsafeByteOperations.unsafeWrap(copy.array()).newCodedInput();
         in.enableAliasing(true);
-        return new Frame(fields.getLong(Frame.CALL_AT), Frame.KINDS.get(kind).parseFrom(in));
+        return new Frame(fields.getLong(Frame.CALL_AT), parser.parseFrom(in), entries);
+    }
+
+    /** Adds the entries of a request to a list, and returns its other fields. */
+    private static List<ByteBuffer> split(ByteBuffer request, Memory memory, List<Entry> entries)
+            throws ProtocolException {
+        List<ByteBuffer> others = new ArrayList<>();
+        try {
+            for (Fields field = new Fields(request); field.next(); ) {
+                if (field.holdsBytes() && field.number() == AppendEntriesRequestProto.ENTRIES_FIELD_NUMBER) {
+                    entries.add(Entry.at(field.content(), memory));
+                } else {
+                    others.add(field.whole());
+                }
+            }
+        } catch (IllegalArgumentException e) {
+            throw new ProtocolException("found a malformed request with entries: " + e.getMessage());
+        }
+        return others;
     }
 
     private static void verify(int expected, int found) throws ProtocolException {

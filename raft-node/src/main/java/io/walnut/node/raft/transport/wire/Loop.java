@@ -40,7 +40,7 @@ public final class Loop implements Executor, AutoCloseable {
     }
 
     /** Returns false if the task was dropped. */
-    boolean offer(Runnable task) {
+    public boolean offer(Runnable task) {
         try {
             events.execute(task);
             return true;

@@ -1,5 +1,7 @@
 package io.walnut.node.raft.transport.wire;
 
+import io.walnut.node.raft.entry.Entry;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
@@ -8,15 +10,25 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
  *
  * @param from the id of the sender
  * @param connection a number that is the same for all requests of one connection
+ * @param entries those of a request to append, which itself has none. They are valid until the first handler returns
  */
-public record PeerCall(String from, Lane lane, long connection, MessageLite request) {
+public record PeerCall(String from, Lane lane, long connection, MessageLite request, List<Entry> entries) {
+    public PeerCall(String from, Lane lane, long connection, MessageLite request) {
+        this(from, lane, connection, request, List.of());
+    }
+
+    /** Returns the same call with entries that stay valid. */
+    public PeerCall copy() {
+        return new PeerCall(from, lane, connection, request, Entry.copies(entries));
+    }
+
     /** Answers requests. May block. A failure is reported to the sender as a refusal, with its message. */
     @FunctionalInterface
     public interface Handler {
         CompletableFuture<? extends MessageLite> handle(PeerCall call);
     }
 
-    /** Stands in front of a handler, which it may call in any thread, later, or never. */
+    /** Stands in front of a handler, which it may call at once, never, or later and in any thread with a {@link #copy}. */
     @FunctionalInterface
     public interface Interceptor {
         CompletableFuture<? extends MessageLite> intercept(PeerCall call, Handler next);

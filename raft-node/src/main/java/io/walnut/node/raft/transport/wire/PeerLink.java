@@ -8,6 +8,7 @@ import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.walnut.node.door.Door;
 import io.walnut.node.door.Visitor;
 import io.walnut.node.door.Warnings;
+import io.walnut.node.raft.entry.Entry;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -76,18 +77,28 @@ public final class PeerLink {
         this.address = address;
     }
 
+    /** Sends a request without entries. */
+    public <R extends MessageLite> CompletableFuture<R> call(MessageLite request, Class<R> type, Duration patience) {
+        return call(request, List.of(), type, patience);
+    }
+
     /**
      * Sends a request.
      *
+     * @param entries of a request to append; copied unless the caller is the loop and the connection is open
      * @param patience how long the answer may take; on {@link Lane#DATA}, counted from the answer before it
      * @return fails with a {@link ConnectException} if nothing listens at the address, or with another {@link IOException}
      */
-    public <R extends MessageLite> CompletableFuture<R> call(MessageLite request, Class<R> type, Duration patience) {
+    public <R extends MessageLite> CompletableFuture<R> call(
+            MessageLite request, List<Entry> entries, Class<R> type, Duration patience) {
         Call call = new Call(new CompletableFuture<>(), System.nanoTime(), patience);
         if (loop.isCurrent()) {
-            send(request, call);
-        } else if (!loop.offer(() -> send(request, call))) {
-            call.answer.completeExceptionally(new IOException("this node is stopping"));
+            send(request, entries, call);
+        } else {
+            List<Entry> copies = Entry.copies(entries);
+            if (!loop.offer(() -> send(request, copies, call))) {
+                call.answer.completeExceptionally(new IOException("this node is stopping"));
+            }
         }
         return call.answer.thenApply(type::cast);
     }
@@ -101,15 +112,15 @@ public final class PeerLink {
         });
     }
 
-    private void send(MessageLite request, Call call) {
+    private void send(MessageLite request, List<Entry> entries, Call call) {
         Connection open = connection;
         if (open == null) {
             open = new Connection();
             connection = open;
-            open.send(new Frame(++lastCallId, request), call);
+            open.send(new Frame(++lastCallId, request, entries), call);
             open.begin();
         } else {
-            open.send(new Frame(++lastCallId, request), call);
+            open.send(new Frame(++lastCallId, request, entries), call);
         }
     }
 
@@ -174,7 +185,7 @@ public final class PeerLink {
             if (accepted) {
                 request.sendTo(Objects.requireNonNull(channel));
             } else {
-                unsent.add(request);
+                unsent.add(new Frame(request.callId(), request.body(), Entry.copies(request.entries())));
             }
         }
 

@@ -155,7 +155,9 @@ public final class PeerPort implements AutoCloseable {
             } else if (unanswered.size() >= PeerLink.MAX_CALLS || !channel.isWritable()) {
                 close(); // the sender has given up on some answers, or does not read them
             } else {
-                serve(frame.callId(), new PeerCall(greeting.from(), greeting.lane(), number, frame.body()));
+                serve(
+                        frame.callId(),
+                        new PeerCall(greeting.from(), greeting.lane(), number, frame.body(), frame.entries()));
             }
         }
 

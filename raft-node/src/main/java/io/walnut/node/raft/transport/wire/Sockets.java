@@ -3,7 +3,6 @@ package io.walnut.node.raft.transport.wire;
 import io.grpc.netty.shaded.io.netty.bootstrap.Bootstrap;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
-import io.grpc.netty.shaded.io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
@@ -31,8 +30,6 @@ final class Sockets {
 
     private static final int PROBE_SECONDS = 1;
     private static final int PROBES = 3;
-    private static final int SMALLEST_READ_BYTES = 8 << 10;
-    private static final int LARGEST_READ_BYTES = 256 << 10;
 
     private Sockets() {}
 
@@ -65,16 +62,15 @@ final class Sockets {
             protected void initChannel(Channel channel) {
                 loop.own(channel);
                 configure(channel);
-                channel.pipeline().addLast(new FrameDecoder(), frames.apply(channel));
+                FrameDecoder decoder = new FrameDecoder();
+                channel.config().setRecvByteBufAllocator(decoder.buffers());
+                channel.pipeline().addLast(decoder, frames.apply(channel));
             }
         };
     }
 
     private static void configure(Channel channel) {
         var config = channel.config();
-        config.setRecvByteBufAllocator(
-                new AdaptiveRecvByteBufAllocator(SMALLEST_READ_BYTES, SMALLEST_READ_BYTES, LARGEST_READ_BYTES)
-                        .maxMessagesPerRead(16));
         config.setAllocator(PooledByteBufAllocator.DEFAULT); // the default allocator does not reuse large buffers
         config.setOption(ChannelOption.TCP_NODELAY, true);
         config.setOption(ChannelOption.SO_KEEPALIVE, true);

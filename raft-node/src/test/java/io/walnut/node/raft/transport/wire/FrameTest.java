@@ -8,12 +8,20 @@ import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOutboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
+import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.embedded.EmbeddedChannel;
+import io.walnut.node.raft.entry.Entry;
+import io.walnut.node.raft.entry.Memory;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
@@ -25,12 +33,56 @@ class FrameTest {
 
     static byte[] bytes(Frame... frames) throws IOException {
         var all = new ByteArrayOutputStream();
+        EmbeddedChannel socket = new EmbeddedChannel();
         for (Frame frame : frames) {
-            ByteBuf encoded = frame.encode(ByteBufAllocator.DEFAULT);
-            all.write(ByteBufUtil.getBytes(encoded));
-            assertThat(encoded.release()).isTrue();
+            frame.sendTo(socket);
+        }
+        socket.checkException();
+        for (ByteBuf part = socket.readOutbound(); part != null; part = socket.readOutbound()) {
+            all.write(ByteBufUtil.getBytes(part));
+            part.release();
         }
         return all.toByteArray();
+    }
+
+    /** Returns the frame with its entries parsed into the body, as a node that parses everything sees it. */
+    private static Frame whole(Frame frame) throws IOException {
+        if (!(frame.body() instanceof AppendEntriesRequestProto request)) {
+            return frame;
+        }
+        var whole = request.toBuilder();
+        for (Entry entry : frame.entries()) {
+            whole.addEntries(LogEntryProto.parseFrom(entry.bytes()));
+        }
+        return new Frame(frame.callId(), whole.build());
+    }
+
+    private static EmbeddedChannel receiver(FrameDecoder decoder, List<Frame> received) {
+        return new EmbeddedChannel(decoder, new SimpleChannelInboundHandler<Frame>() {
+            @Override
+            protected void channelRead0(ChannelHandlerContext context, Frame frame) throws IOException {
+                received.add(whole(frame));
+            }
+        });
+    }
+
+    private static Frame randomFrame(Random random) throws IOException {
+        if (random.nextBoolean()) {
+            return new Frame(
+                    random.nextLong(),
+                    Frame.KINDS.get(random.nextInt(Frame.KINDS.size())).parseFrom(new byte[0]));
+        }
+        List<Entry> entries = new ArrayList<>();
+        for (int i = random.nextInt(5); i > 0; i--) {
+            byte[] command = new byte[random.nextInt(1 << random.nextInt(16))];
+            random.nextBytes(command);
+            entries.add(Entry.at(ByteBuffer.wrap(entries(command).getEntries(0).toByteArray()), new Memory(() -> {})));
+        }
+        var request = AppendEntriesRequestProto.newBuilder()
+                .setLeaderTerm(random.nextLong())
+                .setLeaderCommit(random.nextLong());
+        Frame frame = new Frame(random.nextLong(), request.build(), entries);
+        return random.nextBoolean() ? frame : whole(frame);
     }
 
     static AppendEntriesRequestProto entries(byte[] command) {
@@ -46,25 +98,79 @@ class FrameTest {
         for (int seed = 0; seed < 200; seed++) {
             Random random = new Random(seed);
             List<Frame> frames = new ArrayList<>(List.of(GREETING));
+            List<Frame> expected = new ArrayList<>(frames);
             for (int i = 0; i < 10; i++) {
-                byte[] command = new byte[random.nextInt(1 << random.nextInt(15))];
-                random.nextBytes(command);
-                frames.add(new Frame(
-                        random.nextLong(),
-                        random.nextBoolean()
-                                ? entries(command)
-                                : Frame.KINDS
-                                        .get(random.nextInt(Frame.KINDS.size()))
-                                        .parseFrom(new byte[0])));
+                frames.add(randomFrame(random));
+                expected.add(whole(frames.getLast()));
             }
             ByteBuf all = Unpooled.wrappedBuffer(bytes(frames.toArray(Frame[]::new)));
-            EmbeddedChannel channel = new EmbeddedChannel(new FrameDecoder());
+            List<Frame> received = new ArrayList<>();
+            FrameDecoder decoder = new FrameDecoder();
+            EmbeddedChannel channel = receiver(decoder, received);
             while (all.isReadable()) {
-                channel.writeInbound(all.readRetainedSlice(
-                        Math.min(all.readableBytes(), 1 + random.nextInt(1 << random.nextInt(13)))));
+                int arrived = Math.min(all.readableBytes(), 1 + random.nextInt(1 << random.nextInt(17)));
+                // TLS brings buffers of its own.
+                channel.writeInbound(seed % 2 == 0 ? all.readRetainedSlice(arrived) : read(decoder, all, arrived));
             }
-            assertThat(channel.inboundMessages()).as("seed " + seed).containsExactlyElementsOf(frames);
+            assertThat(received).as("seed " + seed).containsExactlyElementsOf(expected);
         }
+    }
+
+    /** Does what a socket does. */
+    @SuppressWarnings("deprecation") // Netty's own interface
+    private static ByteBuf read(FrameDecoder decoder, ByteBuf source, int most) {
+        ByteBuf target = decoder.buffers().newHandle().allocate(ByteBufAllocator.DEFAULT);
+        return target.writeBytes(source, Math.min(most, target.writableBytes()));
+    }
+
+    @Test
+    void anEntryIsPassedOnWhereTheSocketPutIt() throws IOException {
+        FrameDecoder decoder = new FrameDecoder();
+        List<Entry> kept = new ArrayList<>();
+        EmbeddedChannel channel = new EmbeddedChannel(decoder, new SimpleChannelInboundHandler<Frame>() {
+            @Override
+            protected void channelRead0(ChannelHandlerContext context, Frame frame) {
+                frame.entries().forEach(entry -> kept.add(entry.retain()));
+            }
+        });
+        channel.writeInbound(Unpooled.wrappedBuffer(bytes(GREETING)));
+        ByteBuf sent = Unpooled.wrappedBuffer(bytes(new Frame(1, entries(new byte[100]))));
+        channel.writeInbound(read(decoder, sent, sent.readableBytes()));
+        ByteBuf body = read(decoder, sent, sent.readableBytes());
+        channel.writeInbound(body);
+
+        Entry entry = kept.getFirst();
+        body.setByte(body.writerIndex() - 1, 42);
+        assertThat(entry.bytes().get(entry.size() - 1)).isEqualTo((byte) 42);
+        assertThat(body.refCnt()).isOne();
+        entry.close();
+        assertThat(body.refCnt()).isZero();
+    }
+
+    @Test
+    void anEntryIsSentFromWhereItIsAndHeldUntilTheSocketHasTakenIt() {
+        AtomicInteger freed = new AtomicInteger();
+        byte[] bytes = entries(new byte[100]).getEntries(0).toByteArray();
+        List<ByteBuf> parts = new ArrayList<>();
+        List<ChannelPromise> writes = new ArrayList<>();
+        EmbeddedChannel slow = new EmbeddedChannel(new ChannelOutboundHandlerAdapter() {
+            @Override
+            public void write(ChannelHandlerContext context, Object part, ChannelPromise written) {
+                parts.add((ByteBuf) part);
+                writes.add(written);
+            }
+        });
+        try (Entry entry = Entry.at(ByteBuffer.wrap(bytes), new Memory(freed::incrementAndGet))) {
+            new Frame(1, AppendEntriesRequestProto.getDefaultInstance(), List.of(entry)).sendTo(slow);
+        }
+        bytes[bytes.length - 1] = 42;
+        assertThat(parts.getLast().getByte(bytes.length - 1)).isEqualTo((byte) 42);
+        assertThat(freed).hasValue(0);
+
+        assertThat(writes.getLast().tryFailure(new IOException("broken"))).isTrue();
+        assertThat(freed).hasValue(1);
+        assertThat(slow.isOpen()).isFalse();
+        parts.forEach(ByteBuf::release);
     }
 
     @Test
