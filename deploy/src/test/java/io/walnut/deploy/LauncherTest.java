@@ -104,6 +104,16 @@ class LauncherTest {
     }
 
     @Test
+    void aRuntimeThatNamesItsVersionInAFileIsNotAsked() throws Exception {
+        Path old = home("java21", "openjdk version \"25\"");
+        Files.writeString(old.resolve("release"), "JAVA_VERSION=\"21.0.9\"\n");
+        Path java = home("java25", "nothing");
+        Files.writeString(java.resolve("release"), "IMPLEMENTOR=\"Some\"\nJAVA_VERSION=\"25.0.1\"\n");
+
+        assertThat(run(old, java)).startsWith(java + "/bin/java ");
+    }
+
+    @Test
     void anOlderJavaIsPassedOver() throws Exception {
         Path old =
                 home("java21", "Picked up JAVA_TOOL_OPTIONS: version \"25\"", "openjdk version \"21.0.9\" 2025-10-21");
