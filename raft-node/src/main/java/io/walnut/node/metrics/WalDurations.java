@@ -1,13 +1,9 @@
 package io.walnut.node.metrics;
 
-import io.walnut.wal.LsnRange;
-import io.walnut.wal.Wal;
-import io.walnut.wal.WalException;
 import io.walnut.wal.WalObserver;
 
 /** Counts the durations of the WAL in histograms, and passes all events on. Thread-safe. */
-final class WalDurations implements WalObserver {
-    private final WalObserver next;
+final class WalDurations extends ForwardingObserver {
     private final DurationHistogram queue;
     private final DurationHistogram write;
     private final DurationHistogram sync;
@@ -15,7 +11,7 @@ final class WalDurations implements WalObserver {
     private final DurationHistogram heldBack;
 
     WalDurations(WalObserver next, NodeMetrics metrics) {
-        this.next = next;
+        super(next);
         this.queue = metrics.histogram(Metric.WALNUT_WAL_APPEND_QUEUE_DURATION_SECONDS);
         this.write = metrics.histogram(Metric.WALNUT_WAL_WRITE_DURATION_SECONDS);
         this.sync = metrics.histogram(Metric.WALNUT_WAL_SYNC_DURATION_SECONDS);
@@ -31,13 +27,13 @@ final class WalDurations implements WalObserver {
         } else {
             write.record(nanos);
         }
-        next.wrote(batches, bytes, queueNanos, nanos, durable);
+        super.wrote(batches, bytes, queueNanos, nanos, durable);
     }
 
     @Override
     public void synced(long nanos) {
         recordSync(nanos);
-        next.synced(nanos);
+        super.synced(nanos);
     }
 
     private void recordSync(long nanos) {
@@ -48,32 +44,12 @@ final class WalDurations implements WalObserver {
     @Override
     public void rolled(long nanos) {
         rollWait.record(nanos);
-        next.rolled(nanos);
+        super.rolled(nanos);
     }
 
     @Override
     public void heldBack(long nanos) {
         heldBack.record(nanos);
-        next.heldBack(nanos);
-    }
-
-    @Override
-    public void opened(Wal wal) {
-        next.opened(wal);
-    }
-
-    @Override
-    public void appended(int records, long bytes, long encodeNanos, long nanos) {
-        next.appended(records, bytes, encodeNanos, nanos);
-    }
-
-    @Override
-    public void corrupt(LsnRange lsns) {
-        next.corrupt(lsns);
-    }
-
-    @Override
-    public void poisoned(WalException cause) {
-        next.poisoned(cause);
+        super.heldBack(nanos);
     }
 }

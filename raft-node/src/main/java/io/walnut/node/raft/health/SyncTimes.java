@@ -1,21 +1,18 @@
 package io.walnut.node.raft.health;
 
-import io.walnut.wal.LsnRange;
-import io.walnut.wal.Wal;
-import io.walnut.wal.WalException;
+import io.walnut.node.metrics.ForwardingObserver;
 import io.walnut.wal.WalObserver;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /** Watches how long the syncs of the WAL take, and passes all events on. {@link DiskPace} covers syncs that do not end. Thread-safe. */
-public final class SyncTimes implements WalObserver {
+public final class SyncTimes extends ForwardingObserver {
     private static final long SLOW_NANOS = Duration.ofMillis(40).toNanos();
     private static final long SLOW_FOR_NANOS = Duration.ofSeconds(3).toNanos();
     private static final int SLOW_IN_A_ROW = 5;
     /** Larger writes count per this many bytes, so that a member with larger groups does not look slower. */
     private static final long UNIT_BYTES = 256 << 10;
 
-    private final WalObserver next;
     private final LongSupplier nanoClock;
 
     private long averageNanos;
@@ -24,7 +21,7 @@ public final class SyncTimes implements WalObserver {
     private long healthyAtNanos;
 
     public SyncTimes(WalObserver next, LongSupplier nanoClock) {
-        this.next = next;
+        super(next);
         this.nanoClock = nanoClock;
         this.healthyAtNanos = nanoClock.getAsLong();
     }
@@ -59,41 +56,6 @@ public final class SyncTimes implements WalObserver {
         if (durable) {
             add(bytes, nanos);
         }
-        next.wrote(batches, bytes, queueNanos, nanos, durable);
-    }
-
-    @Override
-    public void synced(long nanos) {
-        next.synced(nanos);
-    }
-
-    @Override
-    public void opened(Wal wal) {
-        next.opened(wal);
-    }
-
-    @Override
-    public void appended(int records, long bytes, long encodeNanos, long nanos) {
-        next.appended(records, bytes, encodeNanos, nanos);
-    }
-
-    @Override
-    public void rolled(long nanos) {
-        next.rolled(nanos);
-    }
-
-    @Override
-    public void heldBack(long nanos) {
-        next.heldBack(nanos);
-    }
-
-    @Override
-    public void corrupt(LsnRange lsns) {
-        next.corrupt(lsns);
-    }
-
-    @Override
-    public void poisoned(WalException cause) {
-        next.poisoned(cause);
+        super.wrote(batches, bytes, queueNanos, nanos, durable);
     }
 }
