@@ -28,11 +28,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
@@ -48,9 +46,6 @@ import org.slf4j.LoggerFactory;
 /** Starts a member: checks its directory, starts Ratis with our log, and the timers. */
 final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
-
-    /** One thread per task, because a disk that hangs can hold one for any time. */
-    private static final int TIMERS = 9;
 
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Duration WHEN_IDLE = Duration.ofMillis(250);
@@ -95,8 +90,8 @@ final class GroupStart {
                 .setStateMachine(stateMachine)
                 .setOption(RaftStorage.StartupOption.RECOVER)
                 .build();
-        ScheduledExecutorService timer = Executors.newScheduledThreadPool(
-                TIMERS,
+        ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(
+                1,
                 Thread.ofPlatform()
                         .daemon()
                         .name(options.nodeId() + "-raft-timer")
@@ -117,7 +112,7 @@ final class GroupStart {
                     node::damagedPlaces,
                     node::transferLeadership);
             if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
-                Future<?> _ = timer.scheduleWithFixedDelay(members::look, 0, 1, TimeUnit.SECONDS);
+                repeat(timer, Duration.ZERO, () -> SECOND, members::look);
             }
 
             stateMachine.keeper.start(
@@ -184,19 +179,31 @@ final class GroupStart {
                 members.roster());
     }
 
-    private static void every(ScheduledExecutorService timer, Duration period, Runnable task) {
-        Future<?> _ = timer.scheduleWithFixedDelay(task, period.toMillis(), period.toMillis(), TimeUnit.MILLISECONDS);
+    private static void every(ScheduledThreadPoolExecutor timer, Duration period, Runnable task) {
+        repeat(timer, period, () -> period, task);
     }
 
     private static void lessOftenWhenIdle(
-            ScheduledExecutorService timer, Duration period, MemberWatch watch, Runnable task) {
-        Future<?> _ = timer.schedule(
-                () -> {
+            ScheduledThreadPoolExecutor timer, Duration period, MemberWatch watch, Runnable task) {
+        repeat(timer, period, () -> watch.isIdle() ? WHEN_IDLE : period, task);
+    }
+
+    /**
+     * Gives the task a thread of its own, because a disk that hangs can hold it for any time. A scheduled task would also wake two or
+     * three threads for each run, which is much of what an idle node does.
+     */
+    private static void repeat(
+            ScheduledThreadPoolExecutor timer, Duration first, Supplier<Duration> pause, Runnable task) {
+        timer.setCorePoolSize(timer.getCorePoolSize() + 1);
+        timer.execute(() -> {
+            try {
+                for (Thread.sleep(first); !timer.isShutdown(); Thread.sleep(pause.get())) {
                     task.run();
-                    lessOftenWhenIdle(timer, period, watch, task);
-                },
-                (watch.isIdle() ? WHEN_IDLE : period).toMillis(),
-                TimeUnit.MILLISECONDS);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt(); // the member is being closed
+            }
+        });
     }
 
     /** Ratis ends an election in which it cannot store its own vote, and begins no other. */
