@@ -22,6 +22,7 @@ import io.walnut.node.support.ConfigCommand;
 import io.walnut.node.support.SelftestCommand;
 import io.walnut.node.tool.WalCommand;
 import io.walnut.text.Printable;
+import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.ServiceLoader;
@@ -48,10 +49,21 @@ public final class Main {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");
         }
+        ServerCommand.ofPlain(args).ifPresent(server -> System.exit(serve(server)));
         CommandLine walnut =
                 args.length > 0 && args[0].equals("server") ? WalnutCli.only(new ServerCommand()) : commandLine();
         OutputWatch.install(walnut);
         System.exit(walnut.execute(args));
+    }
+
+    private static int serve(ServerCommand server) {
+        PrintWriter err = new PrintWriter(System.err, true, System.err.charset());
+        try {
+            return server.execute(err, err);
+        } catch (InterruptedException | RuntimeException e) {
+            err.println("walnut: " + Printable.of(e.toString()));
+            return ExitCode.FAILURE;
+        }
     }
 
     /** Returns the complete command line. Other modules register their commands as {@link Verb} services. */

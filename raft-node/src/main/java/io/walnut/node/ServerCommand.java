@@ -7,12 +7,15 @@ import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.security.AccessFile;
 import io.walnut.node.support.NodeReport;
+import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,6 +44,9 @@ public final class ServerCommand implements Callable<Integer> {
     static final int EXIT_FAILED = 4;
     private static final long SMALL_HEAP_BYTES = 128 << 20;
 
+    /** Neither an option nor the name of a file with arguments, and without quotes or escapes. */
+    private static final Pattern PLAIN_VALUE = Pattern.compile("[\\w./][\\w./:,=-]*");
+
     /** The process ends after this time even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
     private static final Duration STOP_LIMIT = Duration.ofMillis(9_500);
 
@@ -62,13 +68,43 @@ public final class ServerCommand implements Callable<Integer> {
     @Spec
     CommandSpec spec;
 
+    /**
+     * Reads a command line that has nothing but {@code --config FILE} and {@code --set KEY=VALUE} after the verb. Loading picocli is a
+     * fifth of a start, because the AOT cache cannot hold classes as old as its own. Returns nothing for any other command line.
+     */
+    static Optional<ServerCommand> ofPlain(String... args) {
+        if (args.length % 2 == 0 || !args[0].equals("server")) {
+            return Optional.empty();
+        }
+        ServerCommand server = new ServerCommand();
+        for (int i = 1; i < args.length; i += 2) {
+            String value = args[i + 1];
+            int equals = value.indexOf('=');
+            if (!PLAIN_VALUE.matcher(value).matches()) {
+                return Optional.empty();
+            } else if (args[i].equals("--config") && server.file == null) {
+                server.file = Path.of(value);
+            } else if (args[i].equals("--set") && equals > 0) {
+                server.flags.put(value.substring(0, equals), value.substring(equals + 1));
+            } else {
+                return Optional.empty();
+            }
+        }
+        return Optional.of(server);
+    }
+
     @Override
     public Integer call() throws InterruptedException {
+        return execute(spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+
+    /** Returns the exit code, unless the node starts. */
+    int execute(PrintWriter out, PrintWriter err) throws InterruptedException {
         Map<String, String> environment = System.getenv();
         try {
             if (print) {
-                spec.commandLine().getOut().print(ConfigPrinter.print(file, environment, flags));
-                spec.commandLine().getOut().flush();
+                out.print(ConfigPrinter.print(file, environment, flags));
+                out.flush();
                 return 0;
             }
             redirectJdkLogging();
@@ -81,11 +117,11 @@ public final class ServerCommand implements Callable<Integer> {
             run(config);
             return 0;
         } catch (ConfigException e) {
-            spec.commandLine().getErr().println("walnut: " + e.getMessage());
+            err.println("walnut: " + e.getMessage());
             return EXIT_CONFIG;
         } catch (StartException e) {
             LOG.debug("cannot start", e);
-            spec.commandLine().getErr().println("walnut: " + e.getMessage());
+            err.println("walnut: " + e.getMessage());
             return EXIT_START;
         }
     }
