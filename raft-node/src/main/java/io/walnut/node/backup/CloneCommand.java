@@ -25,9 +25,11 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -121,16 +123,17 @@ public final class CloneCommand implements Callable<Integer>, WalnutCli.ClusterV
         long begin = System.nanoTime();
         Files.createDirectories(directory.getParent());
         Files.createDirectory(directory, OwnerOnly.directory(directory));
-        // Without TLS, every user of this machine could read what the original protects.
-        try (LocalCluster cluster =
-                LocalCluster.create(directory, snapshot.nodeUsesTls() ? wanted.tls(directory) : wanted)) {
+        try {
+            // Without TLS, every user of this machine could read what the original protects.
+            List<NodeLayout> cluster =
+                    LocalCluster.write(directory, snapshot.nodeUsesTls() ? wanted.tls(directory) : wanted);
             requireLinkable(snapshot);
-            var _ = Parallel.map(cluster.nodes(), node -> fill(node, snapshot.directory()));
+            var _ = Parallel.map(cluster, node -> fill(node, snapshot.directory()));
             Map<String, @Nullable Object> result = new LinkedHashMap<>();
             result.put("node", snapshot.node());
             result.put("index", snapshot.index());
             result.put("took_ms", (System.nanoTime() - begin) / 1_000_000);
-            result.put("endpoints", cluster.endpoints());
+            result.put("endpoints", cluster.stream().map(NodeLayout::endpoint).collect(Collectors.joining(",")));
             result.put("start", "walnut up --dir " + directory);
             return result;
         } catch (IOException | RuntimeException e) {

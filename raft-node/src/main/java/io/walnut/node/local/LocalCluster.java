@@ -98,6 +98,11 @@ public final class LocalCluster implements AutoCloseable {
         return create(directory, settings, AotCache.optionsToUse());
     }
 
+    /** Like {@link #create(Path, Settings)}, for a cluster that another program starts. Returns its nodes. */
+    public static List<NodeLayout> write(Path directory, Settings settings) throws IOException {
+        return ClusterFiles.create(directory, settings).nodes();
+    }
+
     static LocalCluster create(Path directory, Settings settings, List<String> cacheOptions) throws IOException {
         return new LocalCluster(ClusterFiles.create(directory, settings), jvmOptions(settings.heap(), cacheOptions));
     }
