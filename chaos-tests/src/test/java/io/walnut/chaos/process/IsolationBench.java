@@ -13,9 +13,12 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
@@ -23,7 +26,10 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.IntFunction;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import org.HdrHistogram.Histogram;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Measures what slow readers, stopped readers and floods cost another client, on three node processes with quotas. Quiet and
  * disturbed phases alternate, so that a change in the machine's speed affects both. A benchmark, not a test: its name keeps it out
- * of the build. {@code -Drow=garbage} measures one row alone.
+ * of the build. {@code -Drow=garbage} measures only the rows with that word in their name, and {@code -Dtls=true} turns on TLS.
  *
  * <pre>{@code mvn -pl chaos-tests -am test -Dtest=IsolationBench -Dsurefire.failIfNoSpecifiedTests=false}</pre>
  */
@@ -66,28 +72,41 @@ class IsolationBench {
             this.threads = threads;
             this.work = work;
         }
+
+        double ratio(int percentile) {
+            return (double) disturbed.getValueAtPercentile(percentile) / quiet.getValueAtPercentile(percentile);
+        }
     }
 
     @Test
     void measure(@TempDir Path directory) throws Exception {
+        byte[] hello = clientHello();
         List<Row> rows = Stream.of(
                         new Row("slow readers", 3, reader(Duration.ofMillis(20))),
                         new Row("stopped readers", 3, reader(Duration.ofHours(1))),
                         new Row("flood of bytes", 4, flood(64 << 10)),
                         new Row("flood of requests", 32, flood(10)),
-                        new Row("garbage", 3, (_, node, connections) -> garbage(node, connections)),
+                        new Row(
+                                "garbage",
+                                3,
+                                (_, node, connections) -> connect(node, IsolationBench::garbage, connections)),
+                        new Row(
+                                "garbage like a handshake",
+                                3,
+                                (_, node, connections) -> connect(node, _ -> hello, connections)),
                         new Row("garbage, not to a node", 3, (_, _, connections) -> control(connections)))
                 .filter(row -> row.name.contains(System.getProperty("row", "")))
                 .toList();
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .with("quota.client-bytes", QUOTA_BYTES)
                 .with("quota.client-requests", QUOTA_REQUESTS);
-        try (LocalCluster cluster = LocalCluster.create(directory, settings)) {
+        try (LocalCluster cluster =
+                LocalCluster.create(directory, Boolean.getBoolean("tls") ? settings.tls(directory) : settings)) {
             cluster.start();
             cluster.awaitReady(Duration.ofMinutes(2));
             try (DiskProbe disk = new DiskProbe(directory.resolve("probe"));
-                    Walnut writer = Walnut.connect(cluster.endpoints());
-                    Walnut reader = Walnut.connect(cluster.endpoints())) {
+                    Walnut writer = cluster.client().build();
+                    Walnut reader = cluster.client().build()) {
                 writer.createLog(LOG);
                 writer.createLog("flood");
                 warmUp(cluster, reader);
@@ -117,9 +136,8 @@ class IsolationBench {
 
     /** Gets the code compiled, and gives the log a backlog that is larger than the buffers between a node and a reader. */
     private static void warmUp(LocalCluster cluster, Walnut reader) throws IOException {
-        List<Walnut> writers = Stream.generate(() -> Walnut.connect(cluster.endpoints()))
-                .limit(8)
-                .toList();
+        List<Walnut> writers =
+                Stream.generate(() -> cluster.client().build()).limit(8).toList();
         try {
             Histogram _ = latencies(writers, reader, 1_000, Duration.ofSeconds(Integer.getInteger("warm-up", 30)));
         } finally {
@@ -141,7 +159,7 @@ class IsolationBench {
     }
 
     private static Histogram beside(Row row, LocalCluster cluster, Callable<Histogram> phase) throws Exception {
-        try (Walnut client = Walnut.connect(cluster.endpoints());
+        try (Walnut client = cluster.client().build();
                 ExecutorService threads = Executors.newCachedThreadPool()) {
             List<Future<?>> running = new ArrayList<>();
             for (int i = 0; i < row.threads; i++) {
@@ -182,16 +200,31 @@ class IsolationBench {
         };
     }
 
-    /** Opens a connection every 5 ms. Half of them send random bytes, and the others stay silent. */
-    private static void garbage(String node, LongAdder connections) throws InterruptedException, IOException {
-        byte[] bytes = new byte[4096];
+    /** Half of the connections send random bytes, and the others stay silent. */
+    private static byte[] garbage(int connection) {
+        byte[] bytes = new byte[connection % 2 * 4096];
+        ThreadLocalRandom.current().nextBytes(bytes);
+        return bytes;
+    }
+
+    /** Returns the first message of a TLS handshake. Repeating it costs the sender nothing, and the node a signature. */
+    private static byte[] clientHello() throws GeneralSecurityException, IOException {
+        SSLEngine engine = SSLContext.getDefault().createSSLEngine();
+        engine.setUseClientMode(true);
+        ByteBuffer hello = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
+        return Arrays.copyOf(
+                hello.array(), engine.wrap(ByteBuffer.allocate(0), hello).bytesProduced());
+    }
+
+    /** Opens a connection every 5 ms, and sends it the bytes for its number. */
+    private static void connect(String node, IntFunction<byte[]> bytes, LongAdder connections)
+            throws InterruptedException, IOException {
         List<Socket> open = new ArrayList<>();
         try {
             while (true) {
                 open.add(new Socket(
                         InetAddress.getLoopbackAddress(), HostPort.parse(node).port()));
-                ThreadLocalRandom.current().nextBytes(bytes);
-                open.getLast().getOutputStream().write(bytes, 0, open.size() % 2 * bytes.length);
+                open.getLast().getOutputStream().write(bytes.apply(open.size()));
                 connections.increment();
                 Thread.sleep(5);
             }
@@ -205,7 +238,7 @@ class IsolationBench {
     /** What the sender and the kernel alone cost on this machine: nothing accepts these connections. */
     private static void control(LongAdder connections) throws InterruptedException, IOException {
         try (ServerSocket port = new ServerSocket(0, 4096, InetAddress.getLoopbackAddress())) {
-            garbage("127.0.0.1:" + port.getLocalPort(), connections);
+            connect("127.0.0.1:" + port.getLocalPort(), IsolationBench::garbage, connections);
         }
     }
 
@@ -217,16 +250,19 @@ class IsolationBench {
         System.out.printf(
                 "p99 from append to tail at %d records/s; quotas per client and second: %s, %d requests%n",
                 RATE, QUOTA_BYTES, QUOTA_REQUESTS);
-        System.out.println("| disturbance | its records | quiet, ms | disturbed, ms | ratio | by round |");
-        System.out.println("|---|---|---|---|---|---|");
+        System.out.println(
+                "| disturbance | its records | quiet, ms | disturbed, ms | ratio | of p90 | of p50 | by round |");
+        System.out.println("|---|---|---|---|---|---|---|---|");
         for (Row row : rows) {
             System.out.printf(
-                    "| %s | %d | %.1f | %.1f | %.2f | %s |%n",
+                    "| %s | %d | %.1f | %.1f | %.2f | %.2f | %.2f | %s |%n",
                     row.name,
                     row.records.sum(),
                     p99(row.quiet),
                     p99(row.disturbed),
-                    p99(row.disturbed) / p99(row.quiet),
+                    row.ratio(99),
+                    row.ratio(90),
+                    row.ratio(50),
                     String.join(" ", row.ratios));
         }
     }
