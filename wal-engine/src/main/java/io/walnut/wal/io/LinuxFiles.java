@@ -18,6 +18,7 @@ final class LinuxFiles {
     private static final Logger LOG = LoggerFactory.getLogger(LinuxFiles.class);
     private static final int O_WRONLY_CLOEXEC = 0x80001;
     private static final int DONTNEED = 4;
+    private static final int WRITE_AND_WAIT = 7;
 
     private LinuxFiles() {}
 
@@ -31,6 +32,8 @@ final class LinuxFiles {
                 find("fallocate", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG));
         static final MethodHandle ADVISE =
                 find("posix_fadvise", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
+        static final MethodHandle WRITE_OUT =
+                find("sync_file_range", FunctionDescriptor.of(JAVA_INT, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_INT));
         static final MethodHandle CLOSE = find("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
 
         private static MethodHandle find(String name, FunctionDescriptor type, Linker.Option... options) {
@@ -48,6 +51,12 @@ final class LinuxFiles {
     static void dropFromCache(Path file) {
         boolean _ =
                 call("posix_fadvise", file, descriptor -> (int) Calls.ADVISE.invokeExact(descriptor, 0L, 0L, DONTNEED));
+    }
+
+    /** See {@link PastCache#writeOut}. */
+    static boolean writeOut(Path file) {
+        return call("sync_file_range", file, descriptor ->
+                (int) Calls.WRITE_OUT.invokeExact(descriptor, 0L, 0L, WRITE_AND_WAIT));
     }
 
     private interface Call {

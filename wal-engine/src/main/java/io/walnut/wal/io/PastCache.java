@@ -40,6 +40,16 @@ public final class PastCache {
         LinuxFiles.dropFromCache(file);
     }
 
+    /**
+     * Hands the written pages of a file to the disk, and waits for that. This is cheaper than a sync, and does not make them durable.
+     * Only on Linux.
+     *
+     * @return false if it fails for any reason. A sync of a channel that was open before then reports the reasons that matter
+     */
+    public static boolean writeOut(Path file) {
+        return LinuxFiles.writeOut(file);
+    }
+
     /** Returns a buffer that direct I/O can use without a copy. Its size must be aligned. */
     public static ByteBuffer buffer(int bytes) {
         return ByteBuffer.allocateDirect(bytes + ALIGNMENT)

@@ -22,8 +22,12 @@ public final class Parallel {
 
     /** Returns the results in the order of the items. The first failure stops the other tasks; none runs after the return. */
     public static <T, R> List<R> map(List<T> items, Task<T, R> task) throws IOException, InterruptedException {
+        return map(items, THREADS, task);
+    }
+
+    static <T, R> List<R> map(List<T> items, int atOnce, Task<T, R> task) throws IOException, InterruptedException {
         ExecutorService threads = Executors.newFixedThreadPool(
-                THREADS, Thread.ofPlatform().daemon().name("snapshot-copy").factory());
+                atOnce, Thread.ofPlatform().daemon().name("snapshot-copy").factory());
         try {
             var ended = new ExecutorCompletionService<R>(threads);
             List<Future<R>> results = items.stream()

@@ -20,6 +20,8 @@ import org.slf4j.LoggerFactory;
 public final class SnapshotPush {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotPush.class);
     private static final int OFFERS = 3;
+    /** Each has one part in flight. Fewer leave the disks idle, and more lengthen the queue in which appends wait. */
+    private static final int FILES_AT_ONCE = 6;
 
     /** Keeps a leader from sending a damaged file without a pause until it is repaired. */
     private static final Duration AFTER_DAMAGE = Duration.ofSeconds(1);
@@ -57,7 +59,7 @@ public final class SnapshotPush {
         if (there == null) {
             return false;
         }
-        var _ = Parallel.map(IntStream.range(0, files.size()).boxed().toList(), file -> {
+        var _ = Parallel.map(IntStream.range(0, files.size()).boxed().toList(), FILES_AT_ONCE, file -> {
             send(file, there.getLong(file * Long.BYTES), files.get(file).bytes());
             return file;
         });

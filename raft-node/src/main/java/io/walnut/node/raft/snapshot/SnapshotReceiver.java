@@ -59,9 +59,6 @@ public final class SnapshotReceiver {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotReceiver.class);
     private static final String UNFINISHED = ".part";
 
-    /** Larger syncs would hold up others on the same disk. */
-    private static final int SYNC_BYTES = 4 << 20;
-
     private record Transfer(UUID id, long term, long index, List<SnapshotFile> files) {}
 
     private final Path directory;
@@ -171,7 +168,8 @@ public final class SnapshotReceiver {
                 for (ByteBuffer bytes = data.asReadOnlyByteBuffer(); bytes.hasRemaining(); ) {
                     out.write(bytes, end - bytes.remaining());
                 }
-                if (end == file.bytes() || end % SYNC_BYTES == 0) {
+                // Each part goes to the disk at once, because a larger sync would hold up others on the same disk.
+                if (end == file.bytes() || !PastCache.writeOut(unfinished(file))) {
                     sync(file, out);
                 }
             }
