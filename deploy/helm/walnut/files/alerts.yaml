@@ -1,9 +1,21 @@
 # Alert rules for Prometheus. A cluster is one combination of the target labels "namespace" and "job"; either may be missing.
+# A target is a node if its job or its container is named after Walnut, or if it had the metrics of one within the last day.
 groups:
   - name: walnut.availability
     rules:
+      - alert: WalnutClusterDown
+        expr: >-
+          max by (namespace, job) (up{job=~".*walnut.*"} or up{container="walnut"} or up and on (namespace, job, instance) last_over_time(walnut_build_info[1d])) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus cannot scrape any node of a cluster.
+          description: No node of {{ $labels.job }} answers on its HTTP port.
+          runbook_url: docs/RUNBOOKS.md#walnutclusterdown
       - alert: WalnutNodeDown
-        expr: up == 0 and on (namespace, job, instance) last_over_time(walnut_build_info[1d])
+        expr: >-
+          (up{job=~".*walnut.*"} or up{container="walnut"} or up and on (namespace, job, instance) last_over_time(walnut_build_info[1d])) == 0
         for: 2m
         labels:
           severity: warning

@@ -10,7 +10,7 @@ tests:
       - {series: 'walnut_build_info{instance="bad"}', values: 1 stale}
       - {series: 'up{instance="good"}', values: 1x20}
       - {series: 'walnut_build_info{instance="good"}', values: 1x20}
-      - {series: 'up{instance="database"}', values: 0x20}
+      - {series: 'up{job="database", instance="a"}', values: 0x20}
     promql_expr_test:
       - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
         eval_time: 2m
@@ -19,6 +19,27 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="WalnutNodeDown", instance="bad"}', value: 1}
+  - name: clusters of which no node answers, also if none ever has
+    interval: 1m
+    input_series:
+      - {series: 'up{job="bad", instance="a"}', values: 1 0x5}
+      - {series: 'walnut_build_info{job="bad", instance="a"}', values: 1 stale}
+      - {series: 'up{job="bad-walnut", instance="a"}', values: 0x6}
+      - {series: 'up{job="bad-chart", container="walnut", instance="a"}', values: 0x6}
+      - {series: 'up{job="good-walnut", instance="a"}', values: 0x6}
+      - {series: 'up{job="good-walnut", instance="b"}', values: 1x6}
+      - {series: 'up{job="database", instance="a"}', values: 0x6}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{job="bad"}', value: 1}
+          - {labels: '{job="bad-walnut"}', value: 1}
+          - {labels: '{job="bad-chart"}', value: 1}
+      - expr: count(ALERTS{alertstate="firing", alertname="WalnutNodeDown"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{}', value: 4}
   - name: a cluster without a leader, but not one with a node that is cut off
     interval: 1m
     input_series:
