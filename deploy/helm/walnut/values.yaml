@@ -8,6 +8,8 @@ image:
   repository: walnut
   # Empty = the chart's appVersion, which is the tag that deploy/docker/build-image.sh gives the image.
   tag: ""
+  # sha256:..., to pin the image.
+  digest: ""
   pullPolicy: IfNotPresent
   # Names of secrets for a private registry.
   pullSecrets: []
@@ -90,6 +92,8 @@ metrics:
   prometheusRule:
     enabled: false
     labels: {}
+    # The URL of your copy of docs/RUNBOOKS.md, for the links in the alerts.
+    runbookUrl: ""
   # A ConfigMap for Grafana's sidecar.
   dashboard:
     enabled: false
@@ -123,6 +127,16 @@ startupTimeoutSeconds: 3600
 
 terminationGracePeriodSeconds: 30
 
+# For all pods, including those of hooks and tests.
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+# An existing service account. The pods get no token for the Kubernetes API.
+serviceAccountName: ""
+
+# For the pods of the nodes.
+podLabels: {}
+podAnnotations: {}
 affinity: {}
+# A constraint without a labelSelector gets that of the nodes. docs/KUBERNETES.md has an example.
+topologySpreadConstraints: []

@@ -27,7 +27,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{- define "walnut.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default (include "walnut.version" .Chart.AppVersion) }}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default (include "walnut.version" .Chart.AppVersion) }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
 {{/* replicaCount has no default in values.yaml, because that would hide its earlier name. */}}

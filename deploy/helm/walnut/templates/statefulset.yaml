@@ -25,8 +25,11 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "walnut.labels" . | nindent 8 }}
+        {{- merge (include "walnut.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         checksum/config: {{ include (print $.Template.BasePath "/configmap.yaml") . | sha256sum }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
@@ -44,6 +47,17 @@ spec:
                   matchLabels:
                     {{- include "walnut.selector" . | nindent 20 }}
         {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      {{- $defaults := dict "maxSkew" 1 "whenUnsatisfiable" "DoNotSchedule" "labelSelector" (dict "matchLabels" (include "walnut.selector" $ | fromYaml)) }}
+      topologySpreadConstraints:
+        {{- range . }}
+        {{- $constraint := deepCopy $defaults }}
+        {{- range $key, $value := . }}
+        {{- $_ := set $constraint $key $value }}
+        {{- end }}
+        - {{ toJson $constraint }}
+        {{- end }}
+      {{- end }}
       {{- if .Values.persistence.takeOwnership }}
       initContainers:
         - name: take-ownership

@@ -116,6 +116,46 @@ class ChartOptionsTest {
     }
 
     @Test
+    void alertsLinkToTheGivenRunbooks() throws IOException {
+        assertThat(only(
+                                render(
+                                        ISSUER
+                                                + "metrics: {prometheusRule: {enabled: true, runbookUrl: 'https://example.org/r'}}"),
+                                "PrometheusRule")
+                        .findValuesAsText("runbook_url"))
+                .isNotEmpty()
+                .allMatch(url -> url.startsWith("https://example.org/r#walnut"));
+    }
+
+    @Test
+    void podsGetTheirPlacementAndLabelsButKeepTheirSelector() throws IOException {
+        String digest = "sha256:" + "a".repeat(64);
+        JsonNode set = only(render(ISSUER + """
+                image: {tag: "1", digest: "%s"}
+                priorityClassName: storage
+                serviceAccountName: logs
+                podLabels: {team: a, app.kubernetes.io/name: other}
+                podAnnotations: {note: "a: b"}
+                topologySpreadConstraints: [{topologyKey: zone}, {topologyKey: rack, maxSkew: 2, labelSelector: {}}]
+                """.formatted(digest)), "StatefulSet");
+        JsonNode pod = set.at("/spec/template");
+
+        assertThat(Stream.of(
+                                "/spec/containers/0/image",
+                                "/spec/priorityClassName",
+                                "/spec/serviceAccountName",
+                                "/metadata/labels/team",
+                                "/metadata/labels/app.kubernetes.io~1name",
+                                "/metadata/annotations/note",
+                                "/spec/topologySpreadConstraints/0/maxSkew",
+                                "/spec/topologySpreadConstraints/1/maxSkew")
+                        .map(path -> pod.at(path).asText()))
+                .containsExactly("walnut:1@" + digest, "storage", "logs", "a", "walnut", "a: b", "1", "2");
+        assertThat(pod.findValues("topologySpreadConstraints").getFirst().findValues("labelSelector"))
+                .containsExactly(set.at("/spec/selector"), YAML.readTree("{}"));
+    }
+
+    @Test
     void onlyNodesReachThePeerPort() throws IOException {
         List<JsonNode> resources =
                 render(ISSUER + "networkPolicy: {enabled: true, clientsFrom: [{ipBlock: {cidr: 192.0.2.0/24}}]}");
