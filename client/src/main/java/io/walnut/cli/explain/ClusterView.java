@@ -77,6 +77,19 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
         return troubles;
     }
 
+    /** Says why a member that runs well might not start again. */
+    Optional<String> restartRisk(String id) {
+        return leader().map(Stream::of)
+                .orElseGet(answers.values()::stream)
+                .flatMap(answer -> answer.members().stream())
+                .filter(member ->
+                        member.id().equals(id) && member.alarms().contains("security") && answers.containsKey(id))
+                .findAny()
+                .map(
+                        member -> id
+                                + " has the alarm 'security', and does not start with a wrong certificate or access file; run 'walnut config validate' on its machine");
+    }
+
     List<String> diskTroubles(String id) {
         List<String> troubles = new ArrayList<>();
         ClusterStatus member = answers.get(id);

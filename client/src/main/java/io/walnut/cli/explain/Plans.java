@@ -17,12 +17,16 @@ public final class Plans {
         List<String> steps = new ArrayList<>();
         now.silent()
                 .forEach((id, why) -> steps.add(
-                        "waits for you to start " + id + " (" + why + "), and then sends it what it has missed; "
+                        "waits for you to start " + id + ", or to correct its network or its certificate if it runs ("
+                                + why + "), and then sends it what it has missed; "
                                 + (now.voters().contains(id)
                                         ? "if its machine is gone, run 'walnut cluster replace'"
-                                        : "if it runs, correct its address with 'walnut cluster add', or run 'walnut cluster remove "
+                                        : "correct a wrong address with 'walnut cluster add', or run 'walnut cluster remove "
                                                 + id + "'")));
         now.answers().forEach((id, member) -> steps.addAll(stepsOf(member, Questions.lag(before, now, id))));
+        now.ids()
+                .forEach(id ->
+                        now.restartRisk(id).ifPresent(risk -> steps.add("waits for you to correct files: " + risk)));
         if (!election.ok()) {
             return new Answer(false, "first the cluster needs a leader: " + election.summary(), steps);
         }
@@ -80,6 +84,7 @@ public final class Plans {
             problems.add(election.summary());
         }
         now.ids().forEach(id -> problems.addAll(Questions.obstacles(before, now, id)));
+        now.ids().forEach(id -> now.restartRisk(id).ifPresent(problems::add));
         if (!problems.isEmpty()) {
             return new Answer(false, "no: a rolling upgrade would not go smoothly now", problems);
         }

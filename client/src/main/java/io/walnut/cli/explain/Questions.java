@@ -98,6 +98,11 @@ public final class Questions {
             }
         }
         boolean ok = healthy >= now.majority();
+        List<String> risks =
+                ids.stream().flatMap(id -> now.restartRisk(id).stream()).toList();
+        if (ok && !risks.isEmpty()) {
+            return new Answer(false, "no: a majority would remain, but a member might not start again", risks);
+        }
         if (ok) {
             now.leader()
                     .map(ClusterStatus::nodeId)

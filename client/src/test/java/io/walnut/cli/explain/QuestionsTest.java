@@ -6,6 +6,7 @@ import io.walnut.client.ClusterStatus;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -41,6 +42,30 @@ class QuestionsTest {
                         "n3",
                         third),
                 Map.of());
+    }
+
+    @Test
+    void aMemberThatCannotReloadItsFilesMustNotBeRestarted() {
+        List<ClusterStatus.Member> members =
+                List.of(new ClusterStatus.Member("n2", "", "", "follower", 0, List.of("security")));
+        Map<String, ClusterStatus> answers =
+                new TreeMap<>(view(100, member("n3", "n1", 1, 100, 100, false)).answers());
+        answers.put("n2", member("n2", "n1", 1, 100, 100, false));
+        answers.put(
+                "n1",
+                new ClusterStatus(
+                        "c", "n1", "n1", 1, "leader", 100, 100, 0, 100, 0, false, 0, "1", Instant.EPOCH, members));
+        ClusterView now = new ClusterView(answers, Map.of());
+
+        assertThat(Questions.canStop(now, now, List.of("n3")).ok()).isTrue();
+        assertThat(List.of(
+                        Questions.canStop(now, now, List.of("n2")),
+                        Plans.recovery(now, now),
+                        Plans.upgrade(now, now, 1)))
+                .allSatisfy(answer -> {
+                    assertThat(answer.ok()).isFalse();
+                    assertThat(answer.reasons()).anyMatch(reason -> reason.contains("n2 has the alarm 'security'"));
+                });
     }
 
     @ParameterizedTest
