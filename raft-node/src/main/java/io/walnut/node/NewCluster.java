@@ -9,6 +9,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.text.Secrets;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -52,7 +53,7 @@ final class NewCluster {
         } catch (ConfigException | IllegalArgumentException e) {
             throw new ParameterException(
                     spec.commandLine(),
-                    String.valueOf(e.getMessage())
+                    Secrets.hide(String.valueOf(e.getMessage()))
                             .replace("--set cluster.peers: ", "")
                             .replace("cluster.peers", "--peers"),
                     e);
@@ -131,6 +132,12 @@ final class NewCluster {
         List<String> files = first.peers().stream()
                 .map(member -> file(first, member).toString())
                 .toList();
+        if (first.security().tls().isPresent() && first.security().accessFile().isEmpty()) {
+            spec.commandLine()
+                    .getErr()
+                    .println(
+                            "walnut: access.file is not set, so every client of the CA may do everything with logs; add it to each file to keep rights apart");
+        }
         if (form.output() != Output.TABLE) {
             Map<String, Object> fields = new TreeMap<>(further);
             fields.putAll(Map.of(

@@ -7,6 +7,7 @@ import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.security.AccessFile;
 import io.walnut.node.support.NodeReport;
+import io.walnut.text.Secrets;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -117,7 +118,7 @@ public final class ServerCommand implements Callable<Integer> {
             run(config);
             return 0;
         } catch (ConfigException e) {
-            err.println("walnut: " + e.getMessage());
+            err.println("walnut: " + Secrets.hide(String.valueOf(e.getMessage()))); // it may quote a value
             return EXIT_CONFIG;
         } catch (StartException e) {
             LOG.debug("cannot start", e);

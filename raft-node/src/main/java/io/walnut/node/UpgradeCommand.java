@@ -8,6 +8,7 @@ import io.walnut.cli.explain.ClusterView;
 import io.walnut.cli.explain.Plans;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.text.Secrets;
 import io.walnut.wal.logs.LogIndex;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -61,7 +62,7 @@ final class UpgradeCommand implements Runnable {
                 try {
                     NodeConfig _ = NodeConfig.load(file, System.getenv(), Map.of());
                 } catch (ConfigException e) {
-                    problems.add(String.valueOf(e.getMessage()));
+                    problems.add(Secrets.hide(String.valueOf(e.getMessage())));
                 }
             }
             if (problems.isEmpty()) {

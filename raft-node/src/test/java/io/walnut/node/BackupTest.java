@@ -66,8 +66,13 @@ class BackupTest {
 
     /** Returns what the command has printed; after a failure, its errors too. */
     private static String run(int exitCode, Object... arguments) {
-        var out = new ByteArrayOutputStream();
         var err = new StringWriter();
+        String out = run(exitCode, err, arguments);
+        return exitCode == 0 ? out : out + err;
+    }
+
+    private static String run(int exitCode, StringWriter err, Object[] arguments) {
+        var out = new ByteArrayOutputStream();
         Terminal terminal = new Terminal(
                 null, out, System.err, false, (endpoints, _) -> Walnut.builder().endpoints(endpoints), null, false);
         int code = WalnutCli.commandLine(
@@ -81,7 +86,7 @@ class BackupTest {
                                 Stream.of("--output=json"), Stream.of(arguments).map(String::valueOf))
                         .toArray(String[]::new));
         assertThat(code).as("%s%s", out.toString(UTF_8), err).isEqualTo(exitCode);
-        return out.toString(UTF_8) + (code == 0 ? "" : err);
+        return out.toString(UTF_8);
     }
 
     private static JsonNode json(Object... arguments) throws IOException {
@@ -329,6 +334,24 @@ class BackupTest {
             }
         }
         return found;
+    }
+
+    @Test
+    void aRestoreWithTlsButWithoutRightsSaysSo() throws IOException {
+        JsonNode _ = create();
+        var err = new StringWriter();
+        Object[] restore = {
+            "restore",
+            backups,
+            "--dir",
+            directory.resolve("open"),
+            "--peers",
+            NEVER_STARTED,
+            "--set=wal.segment-size=16MiB",
+            "--set=tls.dir=certs"
+        };
+        String _ = run(0, err, restore);
+        assertThat(err.toString()).contains("access.file is not set");
     }
 
     @Test

@@ -57,6 +57,21 @@ class ServerCommandTest {
     }
 
     @Test
+    void aRefusedValueIsQuotedWithoutItsSecret() throws Exception {
+        for (String url : List.of("http://user:hunter2@localhost:4318", "http://localhost:4318?api_key=hunter2")) {
+            assertThat(run(
+                            "server",
+                            "--config",
+                            config("").toString(),
+                            "--set",
+                            "tracing.endpoint=" + url,
+                            "--print-config"))
+                    .isEqualTo(ServerCommand.EXIT_CONFIG);
+        }
+        assertThat(err.toString()).contains("localhost:4318").doesNotContain("hunter2");
+    }
+
+    @Test
     void wrongConfigurationEndsWithTwoAndOneLine() throws Exception {
         int exit =
                 run("server", "--config", config("wal:\n  segment-sise: 64MiB").toString());
