@@ -2,6 +2,7 @@ package io.walnut.node.support;
 
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.security.AccessFile;
 import io.walnut.node.security.Certificates;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 
 /** Checks what a configuration names, without changing anything. A check fails only if a node would refuse to start. */
 final class ConfigChecks {
@@ -22,7 +24,7 @@ final class ConfigChecks {
         return new Findings(List.of(
                 Finding.ok("values", "node " + config.nodeId() + " of cluster " + config.clusterId()),
                 members(config),
-                dataDirectory(config.dataDir().toAbsolutePath().normalize()),
+                dataDirectory(config.dataDir().toAbsolutePath().normalize(), config.groupId()),
                 tls(config, now),
                 access(config)));
     }
@@ -48,7 +50,7 @@ final class ConfigChecks {
         return members;
     }
 
-    private static Finding dataDirectory(Path directory) {
+    private static Finding dataDirectory(Path directory, UUID group) {
         Path existing = directory;
         while (!Files.exists(existing) && existing.getParent() != null) {
             existing = existing.getParent();
@@ -58,10 +60,18 @@ final class ConfigChecks {
         if (!Files.isDirectory(existing)) {
             return found.fail(existing + " is a file; set node.data-dir to a directory");
         }
-        return Files.isWritable(existing)
-                ? found
-                : found.fail("user " + System.getProperty("user.name") + " cannot write to " + existing
-                        + "; correct its owner and permissions, or run this command as the node's user");
+        if (!Files.isWritable(existing)) {
+            return found.fail("user " + System.getProperty("user.name") + " cannot write to " + existing
+                    + "; correct its owner and permissions, or run this command as the node's user");
+        }
+        try {
+            return GroupDirectories.in(directory.resolve("raft")).stream().allMatch(group::equals)
+                    ? found
+                    : found.fail(
+                            "it holds embedded logs or those of another cluster; correct cluster.id or node.data-dir");
+        } catch (IOException e) {
+            return found.fail("it cannot be read: " + e.getMessage());
+        }
     }
 
     private static Finding tls(NodeConfig config, Instant now) {

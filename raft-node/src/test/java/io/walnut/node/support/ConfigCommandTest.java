@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -86,6 +87,13 @@ class ConfigCommandTest {
         assertThat(run.exitCode()).isEqualTo(2);
         assertThat(run.verdicts()).contains("data directory fail", "tls fail", "access file fail");
         assertThat(run.out()).contains("is a file", "'peer:n2'", "'fly'");
+    }
+
+    @Test
+    void theDirectoryOfAnotherClusterFails() throws IOException {
+        Files.createDirectories(directory.resolve("data/raft/" + UUID.randomUUID()));
+
+        assertThat(validate().verdicts()).contains("data directory fail");
     }
 
     @Test
