@@ -71,6 +71,11 @@ public final class AlarmCommand implements Runnable {
                     rows.add(row);
                 }
                 client.output().print(terminal, List.of("node", "alarm", "state", "since", "advice"), rows);
+                if (walnut.status().leaderId().isEmpty()) {
+                    terminal.err()
+                            .println(
+                                    "walnut: this node knows no leader, so the list may be out of date; run 'walnut explain why-not-leader'");
+                }
                 return alarms.stream().allMatch(Alarms.Alarm::cleared) ? ExitCode.OK : ExitCode.NOT_OK;
             }
         }

@@ -114,7 +114,7 @@ final class BundleSources {
         WalnutCli.commandLine(captured, verbs.toArray())
                 .setErr(new PrintWriter(err, true, UTF_8))
                 .execute(arguments.toArray(String[]::new));
-        String error = err.toString(UTF_8).strip().replaceFirst("^walnut: ", "");
+        String error = err.toString(UTF_8).strip().replaceFirst("^walnut: ", "").replaceAll("\\Rwalnut: ", "; ");
         return new Texts(
                 out.size() == 0 ? Map.of() : Map.of(command.replace(' ', '-') + ".json", out.toString(UTF_8)),
                 error.isEmpty() ? null : error);

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import com.fasterxml.jackson.dataformat.yaml.YAMLGenerator;
+import com.google.common.collect.ImmutableMap;
 import io.walnut.client.Tls;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -158,7 +159,7 @@ final class ConfigFile {
                 root,
                 "cluster.peers",
                 all.stream()
-                        .map(peer -> Map.of(
+                        .map(peer -> ImmutableMap.of( // keeps the order
                                 "id", peer.id(),
                                 "peer-address", peer.host() + ":" + peer.peerPort(),
                                 "client-address", peer.endpoint()))

@@ -94,7 +94,10 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
         promises.standOnlyIf(() -> view.own().voters().contains(view.self));
         promises.abstainWhile(() -> empty && blank && !mayFound()
                 ? Optional.of(
-                        "this node has an empty log; it does not vote until it has caught up with a leader that the other members elect")
+                        "this node has an empty log; it does not vote until it has caught up with a leader that the other members elect"
+                                + (view.joins && !search.foundGroup()
+                                        ? ". A cluster that has never run must first start without cluster.join: always"
+                                        : ""))
                 : Optional.empty());
         return alone;
     }
