@@ -15,6 +15,9 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -55,13 +58,7 @@ class LargeNodeBench {
                 Walnut walnut = started(one)) {
             NumberedLoad.fill(walnut, MIB);
             for (int i = 0; i < Integer.getInteger("restarts", 3); i++) {
-                one.kill("n1");
-                print(
-                        "first append after kill -9: %.2f s",
-                        seconds(() -> {
-                            one.start();
-                            walnut.append("bulk", Record.of(new byte[1]));
-                        }));
+                restart(one, walnut);
             }
             print("snapshot: %.2f s", seconds(() -> BackupUnderLoadTest.snapshot(one.node("n1"))));
             if (BACKUPS) {
@@ -88,6 +85,33 @@ class LargeNodeBench {
         }
         System.setProperty(QuickStart.HOME, home.toString());
         System.setProperty("java.class.path", home + "/lib/*");
+    }
+
+    /** A client that retries meanwhile pauses for up to 0.4 s between its attempts, so one that comes later is served first. */
+    private static void restart(LocalCluster one, Walnut retrying) throws Exception {
+        one.kill("n1");
+        long begin = System.nanoTime();
+        one.start();
+        var retried = retrying.appendAsync("bulk", Record.of(new byte[1])).thenApply(_ -> System.nanoTime());
+        try (Walnut later = Walnut.connect(one.endpoints())) {
+            while (!listens(one.node("n1"))) {
+                assertThat(one.running("n1")).isTrue();
+                Thread.sleep(10);
+            }
+            later.append("bulk", Record.of(new byte[1]));
+            long served = System.nanoTime();
+            print(
+                    "first append after kill -9: %.2f s; of a client that retried: %.2f s",
+                    (served - begin) / 1e9, (retried.get() - begin) / 1e9);
+        }
+    }
+
+    private static boolean listens(NodeLayout node) {
+        try (Socket _ = new Socket(InetAddress.getByName(node.host()), node.clientPort())) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     private static void backUp(LocalCluster cluster, Path backups) throws Exception {
