@@ -19,8 +19,8 @@ import java.util.regex.Pattern;
  *     repair or a cleaning rewrites a file
  */
 public record SnapshotFile(String name, long bytes, String stamp) {
-    /** Small enough that the garbage collector does not treat an array of this size as huge. */
-    static final int PART_BYTES = 256 << 10;
+    /** Smaller parts cost more switches between threads, and larger ones keep appends waiting for the disk. */
+    static final int PART_BYTES = 512 << 10;
 
     private static final int END_BYTES = 4096;
     private static final Pattern NAME = Pattern.compile("image|(earlier-)?\\d{20}\\.seg");
