@@ -45,6 +45,9 @@ class IsolationBench {
     private static final String QUOTA_BYTES = System.getProperty("quota.client-bytes", "2MiB");
     private static final int QUOTA_REQUESTS = Integer.getInteger("quota.client-requests", 300);
     private static final int ROUNDS = Integer.getInteger("rounds", 8);
+    /** The first seconds of a disturbance also keep the compiler busy. Their p99 is printed apart. */
+    private static final int WARM_ROUNDS = Integer.getInteger("warm-rounds", 8);
+
     private static final int RATE = 200;
     /** A round is marked if the disk took this long for a write that is not the cluster's. */
     private static final int STALL_MILLIS = 30;
@@ -66,6 +69,7 @@ class IsolationBench {
         final Histogram disturbed = new Histogram(3);
         final List<String> ratios = new ArrayList<>();
         final LongAdder records = new LongAdder();
+        double firstMillis;
 
         Row(String name, int threads, Work work) {
             this.name = name;
@@ -112,7 +116,11 @@ class IsolationBench {
                 warmUp(cluster, reader);
                 Callable<Histogram> phase = () -> latencies(List.of(writer), reader, 100, PHASE);
                 for (Row row : rows) {
-                    Histogram _ = beside(row, cluster, phase); // the first disturbance also keeps the compiler busy
+                    Histogram first = beside(row, cluster, phase);
+                    row.firstMillis = p99(first);
+                    for (int round = 1; round < WARM_ROUNDS; round++) {
+                        Histogram _ = beside(row, cluster, phase);
+                    }
                     row.records.reset();
                 }
                 for (int round = 0; round < ROUNDS; round++) {
@@ -251,13 +259,14 @@ class IsolationBench {
                 "p99 from append to tail at %d records/s; quotas per client and second: %s, %d requests%n",
                 RATE, QUOTA_BYTES, QUOTA_REQUESTS);
         System.out.println(
-                "| disturbance | its records | quiet, ms | disturbed, ms | ratio | of p90 | of p50 | by round |");
-        System.out.println("|---|---|---|---|---|---|---|---|");
+                "| disturbance | its records | at first, ms | quiet, ms | disturbed, ms | ratio | of p90 | of p50 | by round |");
+        System.out.println("|---|---|---|---|---|---|---|---|---|");
         for (Row row : rows) {
             System.out.printf(
-                    "| %s | %d | %.1f | %.1f | %.2f | %.2f | %.2f | %s |%n",
+                    "| %s | %d | %.1f | %.1f | %.1f | %.2f | %.2f | %.2f | %s |%n",
                     row.name,
                     row.records.sum(),
+                    row.firstMillis,
                     p99(row.quiet),
                     p99(row.disturbed),
                     row.ratio(99),
