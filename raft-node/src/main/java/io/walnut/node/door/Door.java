@@ -28,7 +28,7 @@ public final class Door implements AutoCloseable {
 
     final Warnings warnings = new Warnings(Door.class);
     private final @Nullable TlsContexts tls;
-    private final HandshakeQueue handshakes;
+    private final Handshakes handshakes;
     private final int limit;
     private final Set<Visitor> open = ConcurrentHashMap.newKeySet();
 
@@ -46,7 +46,7 @@ public final class Door implements AutoCloseable {
         this.guard = guard;
         this.what = "a connection (" + port + " port)";
         this.limit = limit;
-        this.handshakes = new HandshakeQueue(port);
+        this.handshakes = new Handshakes(port, System::nanoTime);
         this.admitted = new Crowd<>(limit);
         this.tls = guard.usesTls() ? new TlsContexts(guard, protocol) : null;
         guard.afterEachLook(() -> open.forEach(Visitor::checkAgain));

@@ -35,8 +35,12 @@ final class HandshakeQueue {
     private final SequencedMap<String, SequencedSet<Runnable>> waiting = new LinkedHashMap<>();
     private boolean running;
 
-    /** The thread ends when it is idle, so there is nothing to close. */
-    HandshakeQueue(String port) {
+    /**
+     * The thread ends when it is idle, so there is nothing to close.
+     *
+     * @param prepare runs first in each new thread
+     */
+    HandshakeQueue(String name, Runnable prepare) {
         this(
                 new ThreadPoolExecutor(
                         0,
@@ -44,7 +48,10 @@ final class HandshakeQueue {
                         30,
                         TimeUnit.SECONDS,
                         new LinkedBlockingQueue<>(),
-                        Thread.ofPlatform().daemon().name(port + "-handshakes").factory()),
+                        work -> Thread.ofPlatform().daemon().name(name).unstarted(() -> {
+                            prepare.run();
+                            work.run();
+                        })),
                 System::nanoTime,
                 () -> ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime(),
                 LockSupport::parkNanos);

@@ -36,6 +36,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
 
     private final Visitor visitor;
     private final Supplier<SslHandler> handlers;
+    private final Handshakes handshakes;
     private final HandshakeQueue queue;
 
     // Owned by the channel's thread.
@@ -51,10 +52,11 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     /** Made by the first step. Belongs to the pending step, if there is one. */
     private @Nullable SslHandler tls;
 
-    IncomingHandshake(Visitor visitor, Supplier<SslHandler> handlers, HandshakeQueue queue) {
+    IncomingHandshake(Visitor visitor, Supplier<SslHandler> handlers, Handshakes handshakes) {
         this.visitor = visitor;
         this.handlers = handlers;
-        this.queue = queue;
+        this.handshakes = handshakes;
+        this.queue = handshakes.queueOf(visitor.address());
     }
 
     @Override
@@ -129,6 +131,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
         if (tls != null) {
             ReferenceCountUtil.release(tls.engine());
             tls = null;
+            handshakes.wastedBy(visitor.address());
         }
         visitor.close();
     }

@@ -18,6 +18,7 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.Queue;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -26,6 +27,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 class IncomingHandshakeTest {
     private final Queue<Runnable> thread = new ArrayDeque<>();
     private final EmbeddedChannel node = new EmbeddedChannel();
+    private final HandshakeQueue spare = new HandshakeQueue(thread::add, () -> 0, () -> 0, _ -> {});
+    private final Handshakes handshakes =
+            new Handshakes(new HandshakeQueue(thread::add, () -> 0, () -> 0, _ -> {}), spare, () -> 0);
 
     @ParameterizedTest
     @CsvSource({"OPENSSL, OPENSSL, 1", "OPENSSL, JDK, 100000", "JDK, OPENSSL, 100000", "JDK, JDK, 7"})
@@ -45,10 +49,7 @@ class IncomingHandshakeTest {
             node.pipeline()
                     .addLast(
                             visitor.valve,
-                            new IncomingHandshake(
-                                    visitor,
-                                    () -> server.newHandler(node.alloc()),
-                                    new HandshakeQueue(thread::add, () -> 0, () -> 0, _ -> {})));
+                            new IncomingHandshake(visitor, () -> server.newHandler(node.alloc()), handshakes));
             EmbeddedChannel client = new EmbeddedChannel(SslContextBuilder.forClient()
                     .sslProvider(theirs)
                     .trustManager(ca)
@@ -72,6 +73,35 @@ class IncomingHandshakeTest {
             assertThat(visitor.identify(null).who()).hasToString("peer:n1");
             assertThat(joined(node.inboundMessages()).toString(UTF_8)).isEqualTo("request");
             assertThat(joined(client.inboundMessages()).toString(UTF_8)).isEqualTo("settings");
+        }
+    }
+
+    @Test
+    void abandonedHandshakesCountAgainstTheirAddress(@TempDir Path directory) throws Exception {
+        var config = new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none"));
+        try (Guard guard = Guard.start(config, new NodeMetrics(), InstantSource.system())) {
+            SslContext server = SslContextBuilder.forServer(
+                            guard.certificates().key(), guard.certificates().chain())
+                    .protocols("TLSv1.3")
+                    .build();
+            EmbeddedChannel client = new EmbeddedChannel(SslContextBuilder.forClient()
+                    .endpointIdentificationAlgorithm(null)
+                    .build()
+                    .newHandler(node.alloc()));
+            ByteBuf hello = joined(client.outboundMessages());
+            for (int i = 0; i < 21; i++) {
+                assertThat(handshakes.queueOf("a")).isNotSameAs(spare);
+                EmbeddedChannel socket = new EmbeddedChannel();
+                Visitor visitor = new Visitor(new Door(guard, "peer", "h2", 1), socket, "a");
+                socket.pipeline()
+                        .addLast(
+                                visitor.valve,
+                                new IncomingHandshake(visitor, () -> server.newHandler(socket.alloc()), handshakes));
+                socket.writeInbound(hello.copy());
+                thread.remove().run();
+                socket.finishAndReleaseAll();
+            }
+            assertThat(handshakes.queueOf("a")).isSameAs(spare);
         }
     }
 
