@@ -30,12 +30,12 @@ tests:
       - {series: 'up{job="good-walnut", instance="b"}', values: 1x6}
       - {series: 'up{job="database", instance="a"}', values: 0x6}
     promql_expr_test:
-      - expr: count by (job) (ALERTS{alertstate="firing", severity="critical"})
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
         eval_time: 5m
         exp_samples:
-          - {labels: '{job="bad"}', value: 1}
-          - {labels: '{job="bad-walnut"}', value: 1}
-          - {labels: '{job="bad-chart"}', value: 1}
+          - {labels: '{alertname="WalnutClusterDown", job="bad"}', value: 1}
+          - {labels: '{alertname="WalnutClusterDown", job="bad-walnut"}', value: 1}
+          - {labels: '{alertname="WalnutClusterDown", job="bad-chart"}', value: 1}
       - expr: count(ALERTS{alertstate="firing", alertname="WalnutNodeDown"})
         eval_time: 5m
         exp_samples:

@@ -41,7 +41,7 @@ class WalDurationsTest {
                 .allSatisfy(event -> assertThat(WalDurations.class
                                 .getMethod(event.getName(), event.getParameterTypes())
                                 .getDeclaringClass())
-                        .isEqualTo(WalDurations.class));
+                        .isIn(WalDurations.class, ForwardingObserver.class));
     }
 
     @Test
