@@ -39,12 +39,15 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
     /** The members without the learners, according to the leader if there is one. */
     public List<String> voters() {
         List<String> voters = new ArrayList<>(ids());
-        leader().map(Stream::of)
-                .orElseGet(answers.values()::stream)
-                .flatMap(answer -> answer.members().stream())
-                .filter(member -> member.role().equals("learner"))
-                .forEach(member -> voters.remove(member.id()));
+        members().filter(member -> member.role().equals("learner")).forEach(member -> voters.remove(member.id()));
         return voters;
+    }
+
+    /** The members as the leader describes them, or without a leader as each answer does. */
+    private Stream<ClusterStatus.Member> members() {
+        return leader().map(Stream::of)
+                .orElseGet(answers.values()::stream)
+                .flatMap(answer -> answer.members().stream());
     }
 
     public int majority() {
@@ -79,9 +82,7 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
 
     /** Says why a member that runs well might not start again. */
     Optional<String> restartRisk(String id) {
-        return leader().map(Stream::of)
-                .orElseGet(answers.values()::stream)
-                .flatMap(answer -> answer.members().stream())
+        return members()
                 .filter(member ->
                         member.id().equals(id) && member.alarms().contains("security") && answers.containsKey(id))
                 .findAny()

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * The queues for the TLS handshakes of a port. An address that wastes many gets only processor time that no other thread wants. It is
+ * The queues for the TLS handshakes of a port. An address that wastes many is served at the lowest priority. It is
  * not refused, because good clients may share it. Thread-safe.
  */
 final class Handshakes {

@@ -47,7 +47,10 @@ final class RecentEntries {
         applied = index;
     }
 
-    /** The garbage collector copies the objects of a leader's entries while all threads wait, so only a few applied entries stay, for a slower follower. */
+    /**
+     * Only a few applied entries stay, for a slower follower. A leader's entries also keep their parsed form, which the garbage collector
+     * copies while all threads wait.
+     */
     private boolean isSpare(long newest) {
         return first <= applied && (bytes > SPARE_BYTES || newest - first > SPARE_ENTRIES);
     }

@@ -226,7 +226,8 @@ public final class WalRaftLog extends ReadableLog {
             checkLogState();
             Batch batch = new Batch();
             for (Entry entry : entries) {
-                if (entry.kind() != LogEntryBodyCase.METADATAENTRY) { // Ratis checks nothing but the term and the index
+                // Ratis skips metadata entries, and reads only the term and the index of the others.
+                if (entry.kind() != LogEntryBodyCase.METADATAENTRY) {
                     validateLogEntry(LogEntryProto.newBuilder()
                             .setTerm(entry.term())
                             .setIndex(entry.index())

@@ -14,7 +14,10 @@ import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
-/** Finds what a follower needs next. Only {@link #cached} does not wait for the disk. The caller must release the entries. Used by one thread at a time. */
+/**
+ * Finds what a follower needs next. Only {@link #cached} does not wait for the disk. The caller must release the entries. Used by one
+ * thread at a time.
+ */
 final class DiskReader {
     /** Larger requests would only delay the follower's first sync. A single entry may be larger. */
     private static final long REQUEST_BYTES = 1 << 20;
