@@ -14,6 +14,7 @@
   <description>An embeddable segmented write-ahead log for one process.</description>
 
   <properties>
+    <lincheck.forks>1</lincheck.forks>
     <maven.javadoc.skip>false</maven.javadoc.skip>
     <internal.packages>io.walnut.wal.change:io.walnut.wal.compact:io.walnut.wal.engine:io.walnut.wal.files:io.walnut.wal.read:io.walnut.wal.recover:io.walnut.wal.state:io.walnut.wal.write</internal.packages>
   </properties>
@@ -109,7 +110,7 @@
             </goals>
             <configuration>
               <!-- One thread runs at a time in each. -->
-              <forkCount>2</forkCount>
+              <forkCount>${lincheck.forks}</forkCount>
               <!-- The longest, that of tails, goes first. -->
               <runOrder>reversealphabetical</runOrder>
               <!-- Without Logback: its mail appender cannot be rewritten, and Lincheck then takes minutes to rewrite all classes one by one. -->
@@ -144,6 +145,16 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- With several forks, Surefire loads the test classes in Maven's own JVM, which must then be as new as they are. -->
+      <id>maven-on-25</id>
+      <activation>
+        <jdk>[25,)</jdk>
+      </activation>
+      <properties>
+        <lincheck.forks>2</lincheck.forks>
+      </properties>
+    </profile>
     <profile>
       <!-- Runs the JMH benchmarks once the tests are compiled: docs/PERFORMANCE.md -->
       <id>jmh</id>
