@@ -40,12 +40,14 @@ public final class SnapshotPush {
 
     private final SnapshotSend source;
     private final Link link;
+    private final AppendsFirst appends;
     private final Runnable suspect;
 
     /** @param suspect is called when the follower has found damage */
-    public SnapshotPush(SnapshotSend source, Link link, Runnable suspect) {
+    public SnapshotPush(SnapshotSend source, Link link, AppendsFirst appends, Runnable suspect) {
         this.source = source;
         this.link = link;
+        this.appends = appends;
         this.suspect = suspect;
     }
 
@@ -100,7 +102,10 @@ public final class SnapshotPush {
             ByteArrayDataOutput part = request(SnapshotReceiver.PART);
             part.writeInt(file);
             part.writeLong(position);
-            check(call(part, source.read(file, position, buffer)));
+            appends.await();
+            ByteString data = source.read(file, position, buffer);
+            appends.await();
+            check(call(part, data));
             position += buffer.capacity();
         } while (position < end);
     }

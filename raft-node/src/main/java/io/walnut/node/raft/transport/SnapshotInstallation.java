@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.raft.snapshot.AppendsFirst;
 import io.walnut.node.raft.snapshot.SnapshotPush;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.SnapshotSend;
@@ -22,6 +23,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.impl.InstalledMembers;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -73,7 +75,10 @@ final class SnapshotInstallation {
                 if (reply.getResult() != InstallSnapshotResult.SUCCESS) {
                     return ended(reply);
                 }
-                if (new SnapshotPush(files, this::push, store::suspect).run()) {
+                RaftLog log = leader.getRaftLog();
+                var appends =
+                        new AppendsFirst(() -> log.getNextIndex() - 1, log::getLastCommittedIndex, System::nanoTime);
+                if (new SnapshotPush(files, this::push, appends, store::suspect).run()) {
                     return send(List.of(files.completion()));
                 }
             }

@@ -102,7 +102,10 @@ class SnapshotTransferTest {
                 id,
                 1,
                 _ -> InstallSnapshotRequestProto.getDefaultInstance())) {
-            assertThat(new SnapshotPush(send, link, store::suspect).run()).isTrue();
+            assertThat(new SnapshotPush(
+                                    send, link, new AppendsFirst(() -> 0, () -> 0, System::nanoTime), store::suspect)
+                            .run())
+                    .isTrue();
         }
         for (FileInfo file : snapshot.getFiles()) {
             assertThat(Files.mismatch(
