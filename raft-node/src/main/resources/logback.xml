@@ -21,6 +21,8 @@
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>
   <!-- And this one each malformed message, which any stranger can send. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerStream" level="ERROR"/>
+  <!-- ReportingExporter says the same without a stack trace every few seconds. -->
+  <logger name="io.opentelemetry.exporter.otlp.internal.HttpExporter" level="OFF"/>
   <root level="WARN">
     <appender-ref ref="recent"/>
     <appender-ref ref="stderr"/>

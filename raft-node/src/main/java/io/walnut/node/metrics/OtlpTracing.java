@@ -44,7 +44,7 @@ final class OtlpTracing implements Tracing {
                         .put("service.instance.id", origin.nodeId())
                         .put("service.version", origin.version())
                         .build())
-                .addSpanProcessor(BatchSpanProcessor.builder(exporter)
+                .addSpanProcessor(BatchSpanProcessor.builder(new ReportingExporter(exporter))
                         .setMaxQueueSize(QUEUED_SPANS)
                         .setScheduleDelay(EXPORT_EVERY)
                         .build())
