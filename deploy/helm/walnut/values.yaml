@@ -138,5 +138,8 @@ serviceAccountName: ""
 podLabels: {}
 podAnnotations: {}
 affinity: {}
+# Further volumes and where the node's container mounts them, e.g. for backups. As `volumes` and `volumeMounts` of a pod.
+extraVolumes: []
+extraVolumeMounts: []
 # A constraint without a labelSelector gets that of the nodes. docs/KUBERNETES.md has an example.
 topologySpreadConstraints: []

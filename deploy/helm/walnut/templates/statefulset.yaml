@@ -146,6 +146,9 @@ spec:
             {{- range $volume, $secret := $secrets }}
             - {name: {{ $volume }}, mountPath: /etc/walnut-{{ $volume }}, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- /* Mode 0440: the files belong to root, and the node reads them through fsGroup. */}}
         {{- range $volume, $secret := $secrets }}
@@ -156,6 +159,9 @@ spec:
           configMap: {name: {{ include "walnut.name" . }}}
         - name: tmp
           emptyDir: {}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -156,6 +156,18 @@ class ChartOptionsTest {
     }
 
     @Test
+    void furtherVolumesJoinThoseOfTheChart() throws IOException {
+        JsonNode pod = only(render(ISSUER + """
+                extraVolumes: [{name: backups, persistentVolumeClaim: {claimName: shared}}]
+                extraVolumeMounts: [{name: backups, mountPath: /backups}]
+                """), "StatefulSet").at("/spec/template/spec");
+
+        assertThat(pod.at("/volumes").findValuesAsText("name")).contains("config", "tmp", "backups");
+        assertThat(pod.at("/containers/0/volumeMounts").findValuesAsText("mountPath"))
+                .contains("/var/lib/walnut", "/backups");
+    }
+
+    @Test
     void onlyNodesReachThePeerPort() throws IOException {
         List<JsonNode> resources =
                 render(ISSUER + "networkPolicy: {enabled: true, clientsFrom: [{ipBlock: {cidr: 192.0.2.0/24}}]}");
