@@ -45,7 +45,9 @@ class IsolationBench {
     private static final String QUOTA_BYTES = System.getProperty("quota.client-bytes", "2MiB");
     private static final int QUOTA_REQUESTS = Integer.getInteger("quota.client-requests", 300);
     private static final int ROUNDS = Integer.getInteger("rounds", 8);
-    /** The first seconds of a disturbance also keep the compiler busy. Their p99 is printed apart. */
+    /** The compiler goes on after the warm-up, which would be taken for an effect of the first disturbance. */
+    private static final int SETTLING_ROUNDS = 16;
+    /** The first rounds of a disturbance also keep the compiler busy. The p99 of each is printed apart. */
     private static final int WARM_ROUNDS = Integer.getInteger("warm-rounds", 8);
 
     private static final int RATE = 200;
@@ -69,7 +71,7 @@ class IsolationBench {
         final Histogram disturbed = new Histogram(3);
         final List<String> ratios = new ArrayList<>();
         final LongAdder records = new LongAdder();
-        double firstMillis;
+        final List<String> first = new ArrayList<>();
 
         Row(String name, int threads, Work work) {
             this.name = name;
@@ -90,6 +92,8 @@ class IsolationBench {
                         new Row("stopped readers", 3, reader(Duration.ofHours(1))),
                         new Row("flood of bytes", 4, flood(64 << 10)),
                         new Row("flood of requests", 32, flood(10)),
+                        // Before the others, so that the sender is compiled when a node sees its first flood.
+                        new Row("garbage, not to a node", 3, (_, _, connections) -> control(connections)),
                         new Row(
                                 "garbage",
                                 3,
@@ -97,8 +101,7 @@ class IsolationBench {
                         new Row(
                                 "garbage like a handshake",
                                 3,
-                                (_, node, connections) -> connect(node, _ -> hello, connections)),
-                        new Row("garbage, not to a node", 3, (_, _, connections) -> control(connections)))
+                                (_, node, connections) -> connect(node, _ -> hello, connections)))
                 .filter(row -> row.name.contains(System.getProperty("row", "")))
                 .toList();
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
@@ -115,11 +118,12 @@ class IsolationBench {
                 writer.createLog("flood");
                 warmUp(cluster, reader);
                 Callable<Histogram> phase = () -> latencies(List.of(writer), reader, 100, PHASE);
+                for (int round = 0; round < SETTLING_ROUNDS; round++) {
+                    Histogram _ = phase.call();
+                }
                 for (Row row : rows) {
-                    Histogram first = beside(row, cluster, phase);
-                    row.firstMillis = p99(first);
-                    for (int round = 1; round < WARM_ROUNDS; round++) {
-                        Histogram _ = beside(row, cluster, phase);
+                    for (int round = 0; round < WARM_ROUNDS; round++) {
+                        row.first.add("%.0f".formatted(p99(beside(row, cluster, phase))));
                     }
                     row.records.reset();
                 }
@@ -263,10 +267,10 @@ class IsolationBench {
         System.out.println("|---|---|---|---|---|---|---|---|---|");
         for (Row row : rows) {
             System.out.printf(
-                    "| %s | %d | %.1f | %.1f | %.1f | %.2f | %.2f | %.2f | %s |%n",
+                    "| %s | %d | %s | %.1f | %.1f | %.2f | %.2f | %.2f | %s |%n",
                     row.name,
                     row.records.sum(),
-                    row.firstMillis,
+                    String.join(" ", row.first),
                     p99(row.quiet),
                     p99(row.disturbed),
                     row.ratio(99),
