@@ -115,6 +115,7 @@ test('with rights on, a token stays in its tab and shows only its logs', async t
   assert.doesNotMatch(await page.locator('body').textContent(), /theirs/);
   await page.click('nav [href="#overview"]');
   await see(page, '#segments', 'Needs the role admin');
+  await see(page, '#headline', 'The only member is up'); // not "healthy": there may be alarms
 
   assert.ok(!JSON.stringify([await page.context().storageState(), page.url()]).includes(setup.secure.token));
   const other = await page.context().newPage();

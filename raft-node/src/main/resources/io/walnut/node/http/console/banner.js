@@ -13,7 +13,7 @@ export function showBanner({level, headline, detail}, cluster) {
   document.title = [level !== 'good' && headline, cluster && shortId(cluster.cluster), 'Walnut'].filter(Boolean).join(' · ');
 }
 
-export function verdict(history, alarms) {
+export function verdict(history, alarms, may) {
   const {cluster} = history;
   const ids = test => cluster.members.filter(test).map(member => member.id);
   const spare = ids(member => member.state === 'voter' && member.answers).length - cluster.majority;
@@ -42,7 +42,8 @@ export function verdict(history, alarms) {
     return {level: 'warn', headline: `${list(members)} ${members.length === 1 ? one : many}`, detail};
   }
   const all = cluster.members.length;
-  return {level: 'good', headline: all === 1 ? 'The only member is healthy' : `All ${all} members are healthy`, detail};
+  const state = may.admin ? 'healthy' : 'up'; // only an admin sees the alarms
+  return {level: 'good', headline: all === 1 ? `The only member is ${state}` : `All ${all} members are ${state}`, detail};
 }
 
 /** For when this page's own node gives no status. It then knows nothing about the others, but can lead to their consoles. */

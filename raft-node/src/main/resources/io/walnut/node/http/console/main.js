@@ -46,7 +46,7 @@ async function poll() {
   alarms = session.may.admin ? board.alarms ?? alarms : [];
   document.body.classList.remove('outdated');
   show($('place'), `${cluster.node} of cluster ${shortId(cluster.cluster)}`);
-  showBanner(verdict(history, alarms), cluster);
+  showBanner(verdict(history, alarms, session.may), cluster);
   if (isFirst) return switchView();
   redraw();
   // Not awaited: the status must stay fresh while a disk hangs.
