@@ -644,6 +644,31 @@
         <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <!-- To give each suite a JVM, Surefire loads the test classes in Maven's own. -->
+                <id>maven-on-25</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <requireJavaVersion>
+                      <version>[25,)</version>
+                      <message>Maven runs on Java ${java.version}, but ratis-suites needs it on 25. Set JAVA_HOME to a JDK 25.</message>
+                    </requireJavaVersion>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
   </profiles>
 </project>
