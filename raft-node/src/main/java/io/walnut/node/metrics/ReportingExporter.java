@@ -1,7 +1,6 @@
 package io.walnut.node.metrics;
 
 import com.google.common.util.concurrent.RateLimiter;
-import io.opentelemetry.exporter.internal.FailedExportException.HttpExportException;
 import io.opentelemetry.sdk.common.CompletableResultCode;
 import io.opentelemetry.sdk.trace.data.SpanData;
 import io.opentelemetry.sdk.trace.export.SpanExporter;
@@ -42,10 +41,8 @@ final class ReportingExporter implements SpanExporter {
     }
 
     private static String reason(@Nullable Throwable failure) {
-        if (failure instanceof HttpExportException http && http.getResponse() != null) {
-            return "the receiver answered with status " + http.getResponse().getStatusCode();
-        }
-        return String.valueOf(failure == null ? null : failure.getCause());
+        Throwable cause = failure == null ? null : failure.getCause();
+        return cause == null ? "the receiver answered with an error" : cause.toString();
     }
 
     @Override

@@ -49,7 +49,7 @@ class ReportingExporterTest {
             assertThat(logOfExportsTo(receiver.url() + "/v1/traces")).isEmpty();
             assertThat(logOfExportsTo(receiver.url() + "/wrong"))
                     .containsExactly(
-                            "cannot export spans, and has dropped 2 so far: the receiver answered with status 404;"
+                            "cannot export spans, and has dropped 2 so far: the receiver answered with an error;"
                                     + " check tracing.endpoint and the receiver");
         }
     }
