@@ -94,7 +94,8 @@ final class PlantedBugs {
                 bug("trim-one-too-many", QUIET.doing("trim"), TRIMMED_TOO_EARLY),
                 bug("tail-skips-a-batch", QUIET.doing("tail"), HOLE),
                 bug("tail-goes-silent", QUIET.doing("tail").with(5, 60), SILENT),
-                bug("sequence-gap-accepted", QUIET.doing("pipeline"), SKIPPED, REORDERED),
+                // The client repeats the refused batch, which rewinds the sequence, and then those after it.
+                bug("sequence-gap-accepted", QUIET.doing("pipeline"), SKIPPED, REORDERED, DUPLICATE),
                 bug("apply-by-chance", QUIET, DIVERGENT, REPLICAS_DIFFER, LOST),
                 bug("purge-what-logs-need", QUIET.in(SNAPSHOTS), Trial.CANNOT_READ));
     }
