@@ -125,6 +125,7 @@ final class ContainerNode {
                 .orElse(OptionalLong.empty());
     }
 
+    /** A paused node does not run again: Docker sends the signal first, and thaws the container after it. */
     void kill() throws IOException {
         if (running()) {
             end(docker.killContainerCmd(container.getContainerId())::exec);
@@ -133,6 +134,7 @@ final class ContainerNode {
 
     void stop() throws IOException {
         if (running()) {
+            resume();
             end(docker.stopContainerCmd(container.getContainerId()).withTimeout(STOP_SECONDS)::exec);
         }
     }
@@ -144,7 +146,6 @@ final class ContainerNode {
     private void end(Runnable command) throws IOException {
         DockerException refusal = null;
         try {
-            resume(); // a frozen process does not die
             command.run();
         } catch (DockerException e) {
             refusal = e;

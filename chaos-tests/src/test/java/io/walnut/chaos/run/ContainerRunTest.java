@@ -54,4 +54,27 @@ class ContainerRunTest {
             assertThat(result.skipped()).isEmpty();
         }
     }
+
+    /** A power cut relies on it: a node that ran between its pause and its end would see its disk fail, and report damage. */
+    @Test
+    @Timeout(value = 3, unit = TimeUnit.MINUTES)
+    void aPausedNodeIsKilledWithoutRunningAgain() throws Exception {
+        try (var cluster =
+                (ContainerCluster) Backends.named(ContainerCluster.KIND).create(directory.resolve("one"), 1)) {
+            Cluster.Node node = cluster.nodes().getFirst();
+            cluster.start(node);
+            cluster.awaitReady(Duration.ofMinutes(1));
+            cluster.pause(node);
+            // The JVM prints its threads as soon as it runs again.
+            Process quit = new ProcessBuilder(
+                            "sh", "-c", "kill -QUIT " + cluster.pid(node).orElseThrow())
+                    .start();
+            assertThat(quit.waitFor()).isZero();
+
+            cluster.kill(node);
+
+            assertThat(cluster.pid(node)).isEmpty();
+            assertThat(cluster.output(node)).content().contains("started").doesNotContain("Full thread dump");
+        }
+    }
 }
