@@ -13,7 +13,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 public final class EntryBytes {
     private EntryBytes() {}
 
-    /** Parses an entry without copying: its bytes fields refer to {@code payload}, which must not change afterwards. */
+    /** Parses an entry. Its bytes fields may refer to {@code payload}, which must not change afterwards. */
     public static LogEntryProto decode(ByteBuffer payload) throws IOException {
         CodedInputStream in = UnsafeByteOperations.unsafeWrap(payload).newCodedInput();
         in.enableAliasing(true);

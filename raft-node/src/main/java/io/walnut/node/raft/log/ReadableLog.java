@@ -73,15 +73,26 @@ public abstract class ReadableLog extends RaftLogBase implements Applier.Cache {
     }
 
     @Override
-    public boolean applyCached(long index, Applier.Commands commands) {
+    public boolean applyCached(long index, long beforeTerm, Applier.Commands commands) {
         try (Entry entry = visible.cached(index)) {
-            if (entry == null || entry.kind() != LogEntryBodyCase.STATEMACHINELOGENTRY) {
-                return false;
-            }
-            commands.apply(
-                    entry.term(), index, EntryBytes.command(entry.bytes()).orElseGet(() -> ByteBuffer.allocate(0)));
-            return true;
+            return apply(entry, beforeTerm, commands);
         }
+    }
+
+    @Override
+    public boolean applyStored(long index, long beforeTerm, Applier.Commands commands) throws IOException {
+        try (Entry entry = serialized(index)) {
+            return apply(entry, beforeTerm, commands);
+        }
+    }
+
+    private static boolean apply(@Nullable Entry entry, long beforeTerm, Applier.Commands commands) {
+        if (entry == null || entry.kind() != LogEntryBodyCase.STATEMACHINELOGENTRY || entry.term() >= beforeTerm) {
+            return false;
+        }
+        commands.apply(
+                entry.term(), entry.index(), EntryBytes.command(entry.bytes()).orElseGet(() -> ByteBuffer.allocate(0)));
+        return true;
     }
 
     /** Returns an entry without parsing it, if it is in memory. The caller must release it. */

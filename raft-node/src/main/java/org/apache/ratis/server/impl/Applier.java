@@ -57,13 +57,16 @@ public final class Applier extends StateMachineUpdater {
         ByteBuffer apply(long term, long index, ByteBuffer command);
     }
 
-    /** The entries of a log that are in memory. */
+    /** Access to the entries of a log that is cheaper than Ratis's. */
     public interface Cache {
         @Nullable
         LogEntryProto cached(long index) throws IOException;
 
-        /** Applies an entry without parsing or copying it. Returns false if it is not in memory, or holds no command. */
-        boolean applyCached(long index, Commands commands);
+        /** Applies an entry without parsing or copying it. Returns false unless it is in memory and a command of an earlier term. */
+        boolean applyCached(long index, long beforeTerm, Commands commands);
+
+        /** Like {@link #applyCached}, but reads the entry from the disk if it is not in memory. */
+        boolean applyStored(long index, long beforeTerm, Commands commands) throws IOException;
 
         /** Entries up to this index have been applied. */
         void applied(long index);
@@ -169,7 +172,7 @@ public final class Applier extends StateMachineUpdater {
         try {
             long begin = System.nanoTime();
             while (!stopping && isDue(log.getLastCommittedIndex()) && System.nanoTime() - begin < BORROWED_NANOS) {
-                if (applyAsFollower()) {
+                if (applyUnanswered(false)) {
                     continue;
                 }
                 LogEntryProto entry = cache.cached(applied + 1);
@@ -190,31 +193,26 @@ public final class Applier extends StateMachineUpdater {
         return applied < committed && !reload.get() && failure == null;
     }
 
-    /** Returns null at a leader, where Ratis must answer the command. */
-    private @Nullable Commands withoutAnswers() {
-        return stateMachine instanceof Commands commands && !server.getInfo().isLeader() ? commands : null;
-    }
-
-    /** Returns whether the next entry was a command in memory, for whose answer no one waits. */
-    private boolean applyAsFollower() {
-        Commands commands = withoutAnswers();
-        if (commands == null || !cache.applyCached(applied + 1, commands)) {
+    /**
+     * Applies the next entry and returns true if it is a command for whose answer no one waits. Only a leader answers, and only the
+     * commands of its own term.
+     */
+    private boolean applyUnanswered(boolean mayRead) throws IOException {
+        if (!(stateMachine instanceof Commands commands)) {
             return false;
         }
-        advance(applied + 1);
-        return true;
+        long next = applied + 1;
+        long beforeTerm = server.getInfo().isLeader() ? server.getState().getCurrentTerm() : Long.MAX_VALUE;
+        boolean done =
+                mayRead ? cache.applyStored(next, beforeTerm, commands) : cache.applyCached(next, beforeTerm, commands);
+        if (done) {
+            advance(next);
+        }
+        return done;
     }
 
     private void apply(LogEntryProto entry) throws IOException {
-        Commands commands = withoutAnswers();
-        if (commands != null && entry.hasStateMachineLogEntry()) {
-            commands.apply(
-                    entry.getTerm(),
-                    entry.getIndex(),
-                    entry.getStateMachineLogEntry().getLogData().asReadOnlyByteBuffer());
-        } else {
-            var _ = server.applyLogToStateMachine(entry); // our state machine has finished when this returns
-        }
+        var _ = server.applyLogToStateMachine(entry); // our state machine has finished when this returns
         advance(entry.getIndex());
     }
 
@@ -257,7 +255,7 @@ public final class Applier extends StateMachineUpdater {
                 advance(stateMachine.getLastAppliedTermIndex().getIndex());
             }
             for (long committed = log.getLastCommittedIndex(); isDue(committed) && !stopping; ) {
-                if (applyAsFollower()) {
+                if (applyUnanswered(true)) {
                     continue;
                 }
                 LogEntryProto entry = log.get(applied + 1);
