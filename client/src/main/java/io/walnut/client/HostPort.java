@@ -119,7 +119,8 @@ public record HostPort(String host, int port) {
     /** Returns the ASCII form of a name. Refuses names that are no hosts by RFC 2396, because gRPC does not resolve them. */
     private static String name(String host) {
         try {
-            String ascii = IDN.toASCII(host);
+            // IDN would load its Unicode tables.
+            String ascii = NUMERIC.matcher(host).matches() ? host : IDN.toASCII(host);
             if (new URI("//" + ascii).getHost() != null) {
                 return ascii;
             }

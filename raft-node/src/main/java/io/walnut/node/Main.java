@@ -37,6 +37,9 @@ public final class Main {
 
     public static void main(String[] args) {
         AddressCache.shorten();
+        // Netty's events about its buffers would initialize the flight recorder in every start, whether it records or
+        // not.
+        System.getProperties().putIfAbsent("io.grpc.netty.shaded.io.netty.jfr.enabled", "false");
         String format = System.getenv().getOrDefault(LogLine.VARIABLE, "");
         if (!LogLine.isFormat(format)) {
             System.err.println(

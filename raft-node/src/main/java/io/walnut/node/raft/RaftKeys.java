@@ -63,26 +63,26 @@ public final class RaftKeys {
     }
 
     private static void timeouts(RaftProperties keys, RaftOptions options) {
-        Duration min = options.electionTimeout();
+        // In milliseconds: multiplying a Duration initializes BigDecimal, which makes a start noticeably longer.
+        long min = options.electionTimeout().toMillis();
         // A range up to twice the minimum keeps two members from becoming candidates at the same time.
-        RaftServerConfigKeys.Rpc.setTimeoutMin(keys, duration(min));
-        RaftServerConfigKeys.Rpc.setTimeoutMax(keys, duration(min.multipliedBy(2)));
+        RaftServerConfigKeys.Rpc.setTimeoutMin(keys, millis(min));
+        RaftServerConfigKeys.Rpc.setTimeoutMax(keys, millis(2 * min));
         // When a cluster starts, there is no leader whose silence must be waited out. A single node has no rivals
         // either.
-        Duration first = options.peers().size() == 1 && !options.seeds().joins() ? ALONE : min;
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(keys, duration(first.dividedBy(3)));
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(keys, duration(first));
+        long first = options.peers().size() == 1 && !options.seeds().joins() ? ALONE.toMillis() : min;
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(keys, millis(first / 3));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(keys, millis(first));
         // Longer than the worst stall of a sync, shorter than a client's timeout.
         RaftServerConfigKeys.Rpc.setRequestTimeout(keys, duration(Duration.ofSeconds(5)));
         // Must exceed the maximum election timeout.
-        RaftServerConfigKeys.Rpc.setSlownessTimeout(keys, duration(max(Duration.ofSeconds(10), min.multipliedBy(8))));
+        RaftServerConfigKeys.Rpc.setSlownessTimeout(keys, millis(Math.max(10_000, 8 * min)));
         // Ratis closes a server whose process has paused for longer; 60 s by default. A suspended machine or a paused
         // container must continue: a leader steps down after a pause, and a follower learns who leads now.
         RaftServerConfigKeys.setCloseThreshold(keys, TimeDuration.valueOf(36_500, TimeUnit.DAYS));
         // How long a leader that has lost its majority waits before it may campaign. A leader whose process has paused
         // for longer steps down.
-        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
-                keys, duration(max(Duration.ofSeconds(3), min.multipliedBy(4))));
+        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(keys, millis(Math.max(3_000, 4 * min)));
     }
 
     private static void log(RaftProperties keys, RaftOptions options) {
@@ -130,10 +130,10 @@ public final class RaftKeys {
     }
 
     private static TimeDuration duration(Duration duration) {
-        return TimeDuration.valueOf(duration.toMillis(), TimeUnit.MILLISECONDS);
+        return millis(duration.toMillis());
     }
 
-    private static Duration max(Duration a, Duration b) {
-        return a.compareTo(b) >= 0 ? a : b;
+    private static TimeDuration millis(long millis) {
+        return TimeDuration.valueOf(millis, TimeUnit.MILLISECONDS);
     }
 }

@@ -24,7 +24,8 @@ import org.slf4j.LoggerFactory;
  */
 public record TailScan(FrameIndex index, long endLsn, long endPosition, long vouchedLsn, String stopped) {
     private static final Logger LOG = LoggerFactory.getLogger(TailScan.class);
-    private static final int ZEROS_BYTES = 256 << 10;
+    /** Small, because the JVM compares with vector instructions only after some hundred calls. */
+    private static final int ZEROS_BYTES = 16 << 10;
 
     /**
      * Returns the contents of a file for the life of the arena. The file is mapped if the storage can do that, because nothing is

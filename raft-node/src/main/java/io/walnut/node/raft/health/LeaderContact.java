@@ -24,7 +24,7 @@ public final class LeaderContact {
     private volatile @Nullable String lost;
 
     public LeaderContact(Duration electionTimeout, long nowNanos) {
-        this.limitNanos = electionTimeout.multipliedBy(ELECTION_TIMEOUTS).toNanos();
+        this.limitNanos = ELECTION_TIMEOUTS * electionTimeout.toNanos();
         this.inTouchNanos = nowNanos;
     }
 

@@ -19,7 +19,7 @@ public final class LeadershipLog {
 
     public LeadershipLog(String nodeId, Duration electionTimeout, long nowNanos) {
         this.nodeId = nodeId;
-        this.patienceNanos = electionTimeout.multipliedBy(4).toNanos();
+        this.patienceNanos = 4 * electionTimeout.toNanos();
         this.knownNanos = nowNanos;
     }
 
