@@ -1,5 +1,6 @@
 package io.walnut.node.local;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -10,6 +11,17 @@ import java.util.List;
  * jars, and starts without it otherwise.
  */
 final class AotCache {
+    /**
+     * A compiler directive for the training, in which the code that loads and generates classes is hot because there is no cache yet.
+     * Every later start would optimize that code in vain.
+     */
+    private static final String NOT_HOT = """
+            {match: ["java/lang/classfile/*.*", "jdk/internal/classfile/*.*", "jdk/internal/constant/*.*",
+                     "java/lang/invoke/MethodType*.*", "java/lang/invoke/InvokerBytecodeGenerator.*",
+                     "java/util/zip/Zip*.*", "java/util/jar/*.*", "jdk/internal/jimage/*.*", "jdk/internal/loader/*.*"],
+             c2: {Exclude: true}}
+            """;
+
     private AotCache() {}
 
     /** Returns the path of the cache in a distribution. */
@@ -27,8 +39,12 @@ final class AotCache {
         return List.of("-XX:AOTCache=" + of(Path.of(home)), "-Xlog:aot*=off,cds*=off");
     }
 
-    /** Returns the JVM options to write a cache when the JVM ends. */
-    static List<String> optionsToCreate(Path cache) {
-        return List.of("-XX:AOTCacheOutput=" + cache);
+    /** Returns the JVM options to write a cache when the JVM ends. Creates a file for them in the same directory. */
+    static List<String> optionsToCreate(Path cache) throws IOException {
+        Path directive = Files.writeString(cache.resolveSibling("compiler-directive.json"), NOT_HOT);
+        return List.of(
+                "-XX:AOTCacheOutput=" + cache,
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:CompilerDirectivesFile=" + directive);
     }
 }

@@ -72,8 +72,13 @@ public final class AotCacheCommand implements Callable<Integer> {
     }
 
     private void create(Path directory, Path cache) throws IOException, InterruptedException {
-        try (ThrowawayCluster throwaway = new ThrowawayCluster(
-                LocalCluster.create(directory, LocalCluster.Settings.ofNodes(3).firstPort(port), List.of()), false)) {
+        // So small that the training finds, and creates, sealed segments and snapshots.
+        LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
+                .firstPort(port)
+                .with("wal.segment-size", "16MiB")
+                .with("snapshot.every-bytes", "12MiB");
+        try (ThrowawayCluster throwaway =
+                new ThrowawayCluster(LocalCluster.create(directory, settings, List.of()), false)) {
             LocalCluster cluster = throwaway.cluster();
             Path created =
                     Files.createDirectories(cluster.node("n1").dataDirectory()).resolve("walnut.aot");
@@ -88,13 +93,20 @@ public final class AotCacheCommand implements Callable<Integer> {
         }
     }
 
-    /** The cache also holds what the compiler has learned. So n1 follows first, and then takes over: it has the first turn. */
+    /**
+     * The cache also holds what the compiler has learned. So n1 recovers from a crash, follows, and then takes over: it has the first
+     * turn.
+     */
     private static void train(LocalCluster cluster, Path cache) throws IOException, InterruptedException {
-        cluster.start("n2", List.of("-XX:TieredStopAtLevel=1"));
-        cluster.start("n3", List.of("-XX:TieredStopAtLevel=1"));
-        cluster.start("n1", AotCache.optionsToCreate(cache)); // the slowest to start, so one of the others is elected
+        for (String node : List.of("n2", "n3", "n1")) {
+            cluster.start(node, List.of("-XX:TieredStopAtLevel=1"));
+        }
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
         try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
+            append(walnut, "kept", 0);
+            cluster.kill("n1");
+            cluster.start("n1", AotCache.optionsToCreate(cache)); // meanwhile, one of the others is elected
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
             work(walnut);
             String leader = walnut.status().leaderId();
             if (!leader.isEmpty() && !leader.equals("n1")) {
@@ -104,17 +116,21 @@ public final class AotCacheCommand implements Callable<Integer> {
         }
     }
 
-    private static void work(Walnut walnut) {
+    private static void append(Walnut walnut, String log, int singleRecords) {
         byte[] record = new byte[1024];
-        walnut.createLogIfAbsent(LOG);
-        try (Appender appender = walnut.appender(LOG)) {
+        walnut.createLogIfAbsent(log);
+        try (Appender appender = walnut.appender(log)) {
             for (int i = 0; i < RECORDS; i++) {
                 appender.add(record);
-                if (i >= RECORDS - SINGLE_RECORDS) {
+                if (i >= RECORDS - singleRecords) {
                     appender.flush();
                 }
             }
         }
+    }
+
+    private static void work(Walnut walnut) {
+        append(walnut, LOG, SINGLE_RECORDS);
         try (LogReader reader = walnut.read(LOG, 0)) {
             while (reader.poll(READ_TIMEOUT) != null) {
                 // Reading is all that is needed.
