@@ -34,7 +34,7 @@ final class Handshakes {
         return wasted.waitNanos(address, WASTED_PER_SECOND) > 0 ? spare : usual;
     }
 
-    /** Counts a handshake that failed or was abandoned after the node had worked on it. */
+    /** Counts a handshake that failed, stalled or was abandoned after the node had worked on it. */
     synchronized void wastedBy(String address) {
         if (wasted.waitNanos(address, WASTED_PER_SECOND) < LONGEST_PENALTY_NANOS) {
             wasted.spend(address, WASTED_PER_SECOND, 1);

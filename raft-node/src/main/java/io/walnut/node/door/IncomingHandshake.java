@@ -11,9 +11,11 @@ import io.grpc.netty.shaded.io.netty.util.ReferenceCountUtil;
 import io.walnut.node.security.RefusedException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
@@ -32,6 +34,9 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     /** The header of a TLS record ends with two bytes of length. */
     private static final int HEADER_BYTES = 5;
 
+    /** A caller that is silent for longer may never answer, and would otherwise count only when its connection ends. */
+    static final Duration ANSWER_TIME = Duration.ofMillis(250);
+
     private record Write(Object bytes, ChannelPromise promise) {}
 
     private final Visitor visitor;
@@ -48,6 +53,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     private @Nullable Step pending;
     private boolean begun;
     private boolean inputEnded;
+    private boolean wasted;
 
     /** Made by the first step. Belongs to the pending step, if there is one. */
     private @Nullable SslHandler tls;
@@ -131,9 +137,22 @@ final class IncomingHandshake extends ChannelDuplexHandler {
         if (tls != null) {
             ReferenceCountUtil.release(tls.engine());
             tls = null;
-            handshakes.wastedBy(visitor.address());
+            countAsWasted();
         }
         visitor.close();
+    }
+
+    private void countUnlessAnswered() {
+        if (pending == null) {
+            countAsWasted();
+        }
+    }
+
+    private void countAsWasted() {
+        if (!wasted) {
+            wasted = true;
+            handshakes.wastedBy(visitor.address());
+        }
     }
 
     /** Gives the engine one record at a time, so that it takes no data that follows the handshake. */
@@ -207,6 +226,13 @@ final class IncomingHandshake extends ChannelDuplexHandler {
 
         /** Runs in the channel's thread. A step that ends the handshake stays pending, so that no other follows. */
         private void done() {
+            if (!begun) {
+                var _ = context.executor()
+                        .schedule(
+                                IncomingHandshake.this::countUnlessAnswered,
+                                ANSWER_TIME.toMillis(),
+                                TimeUnit.MILLISECONDS);
+            }
             begun = true;
             received.skipBytes(input.readerIndex());
             var _ = context.writeAndFlush(output);

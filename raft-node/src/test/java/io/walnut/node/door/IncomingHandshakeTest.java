@@ -18,7 +18,8 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.Queue;
-import org.junit.jupiter.api.Test;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -57,6 +58,7 @@ class IncomingHandshakeTest {
                     .endpointIdentificationAlgorithm(null)
                     .build()
                     .newHandler(node.alloc()));
+            node.freezeTime();
             var _ = node.writeAndFlush(Unpooled.copiedBuffer("settings", UTF_8));
             var _ = client.writeAndFlush(Unpooled.copiedBuffer("request", UTF_8));
 
@@ -70,14 +72,21 @@ class IncomingHandshakeTest {
                 pass(client, node, readBytes);
             }
 
+            passAnswerTime(node);
+            IntStream.range(0, 20).forEach(_ -> handshakes.wastedBy("a"));
+            assertThat(handshakes.queueOf("a"))
+                    .as("a finished handshake does not count")
+                    .isNotSameAs(spare);
             assertThat(visitor.identify(null).who()).hasToString("peer:n1");
             assertThat(joined(node.inboundMessages()).toString(UTF_8)).isEqualTo("request");
             assertThat(joined(client.inboundMessages()).toString(UTF_8)).isEqualTo("settings");
         }
     }
 
-    @Test
-    void abandonedHandshakesCountAgainstTheirAddress(@TempDir Path directory) throws Exception {
+    @ParameterizedTest
+    @CsvSource({"true, false", "false, true", "true, true"})
+    void stalledAndAbandonedHandshakesCountOnceAgainstTheirAddress(
+            boolean stalls, boolean closes, @TempDir Path directory) throws Exception {
         var config = new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none"));
         try (Guard guard = Guard.start(config, new NodeMetrics(), InstantSource.system())) {
             SslContext server = SslContextBuilder.forServer(
@@ -99,10 +108,20 @@ class IncomingHandshakeTest {
                                 new IncomingHandshake(visitor, () -> server.newHandler(socket.alloc()), handshakes));
                 socket.writeInbound(hello.copy());
                 thread.remove().run();
-                socket.finishAndReleaseAll();
+                if (stalls) {
+                    passAnswerTime(socket);
+                }
+                if (closes) {
+                    socket.finishAndReleaseAll();
+                }
             }
             assertThat(handshakes.queueOf("a")).isSameAs(spare);
         }
+    }
+
+    private static void passAnswerTime(EmbeddedChannel channel) {
+        channel.advanceTimeBy(IncomingHandshake.ANSWER_TIME.toMillis(), TimeUnit.MILLISECONDS);
+        channel.runPendingTasks();
     }
 
     private static void pass(EmbeddedChannel from, EmbeddedChannel to, int readBytes) {
