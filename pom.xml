@@ -82,6 +82,8 @@
     <testTimeout>5 m</testTimeout>
     <!-- For test JVMs that run much code briefly: the optimising compiler would cost them more time than it saves. -->
     <surefire.brief.args>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</surefire.brief.args>
+    <!-- The same for the nodes and commands that the chaos tests start, in the slow suites too. Benchmarks set it to nothing. -->
+    <processes.jvm.args>-XX:TieredStopAtLevel=1</processes.jvm.args>
     <testRunTimeoutSeconds>2400</testRunTimeoutSeconds>
   </properties>
 

@@ -133,10 +133,9 @@
           <!-- No image can be pulled everywhere: neither the one that reaps containers, nor the one that checks the engine
                and finds the address of its host. -->
           <environmentVariables>
-            <!-- Nodes and commands that live for seconds never get back what the better compiler takes. -->
-            <WALNUT_JAVA_OPTS>-XX:TieredStopAtLevel=1</WALNUT_JAVA_OPTS>
-            <WALNUT_CLIENT_JAVA_OPTS>-XX:TieredStopAtLevel=1</WALNUT_CLIENT_JAVA_OPTS>
-            <WALNUT_NODE_JAVA_OPTS>-XX:TieredStopAtLevel=1</WALNUT_NODE_JAVA_OPTS>
+            <WALNUT_JAVA_OPTS>${processes.jvm.args}</WALNUT_JAVA_OPTS>
+            <WALNUT_CLIENT_JAVA_OPTS>${processes.jvm.args}</WALNUT_CLIENT_JAVA_OPTS>
+            <WALNUT_NODE_JAVA_OPTS>${processes.jvm.args}</WALNUT_NODE_JAVA_OPTS>
             <TESTCONTAINERS_RYUK_DISABLED>true</TESTCONTAINERS_RYUK_DISABLED>
             <TESTCONTAINERS_CHECKS_DISABLE>true</TESTCONTAINERS_CHECKS_DISABLE>
             <TESTCONTAINERS_HOST_OVERRIDE>localhost</TESTCONTAINERS_HOST_OVERRIDE>

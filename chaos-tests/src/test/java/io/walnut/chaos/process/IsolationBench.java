@@ -9,6 +9,7 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
+import io.walnut.node.local.NodeLayout;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -38,8 +39,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Measures what slow readers, stopped readers and floods cost another client, on three node processes with quotas. Quiet and
  * disturbed phases alternate, so that a change in the machine's speed affects both. A benchmark, not a test: its name keeps it out
  * of the build. {@code -Drow=garbage} measures only the rows with that word in their name, and {@code -Dtls=true} turns on TLS.
- *
- * <pre>{@code mvn -pl chaos-tests -am test -Dtest=IsolationBench -Dsurefire.failIfNoSpecifiedTests=false}</pre>
+ * {@code -Dleader-only=true} leaves out the threads that would disturb a follower, which usually has cores of its own.
+ * docs/PERFORMANCE.md has the command.
  */
 class IsolationBench {
     private static final String QUOTA_BYTES = System.getProperty("quota.client-bytes", "2MiB");
@@ -49,6 +50,8 @@ class IsolationBench {
     private static final int SETTLING_ROUNDS = 16;
     /** The first rounds of a disturbance also keep the compiler busy. The p99 of each is printed apart. */
     private static final int WARM_ROUNDS = Integer.getInteger("warm-rounds", 8);
+
+    private static final boolean LEADER_ONLY = Boolean.getBoolean("leader-only");
 
     private static final int RATE = 200;
     /** A round is marked if the disk took this long for a write that is not the cluster's. */
@@ -117,13 +120,14 @@ class IsolationBench {
                 writer.createLog(LOG);
                 writer.createLog("flood");
                 warmUp(cluster, reader);
+                String leader = writer.status().leaderId();
                 Callable<Histogram> phase = () -> latencies(List.of(writer), reader, 100, PHASE);
                 for (int round = 0; round < SETTLING_ROUNDS; round++) {
                     Histogram _ = phase.call();
                 }
                 for (Row row : rows) {
                     for (int round = 0; round < WARM_ROUNDS; round++) {
-                        row.first.add("%.0f".formatted(p99(beside(row, cluster, phase))));
+                        row.first.add("%.0f".formatted(p99(beside(row, cluster, leader, phase))));
                     }
                     row.records.reset();
                 }
@@ -131,7 +135,7 @@ class IsolationBench {
                     for (Row row : rows) {
                         long _ = disk.longestMillis();
                         Histogram quiet = phase.call();
-                        Histogram disturbed = beside(row, cluster, phase);
+                        Histogram disturbed = beside(row, cluster, leader, phase);
                         row.quiet.add(quiet);
                         row.disturbed.add(disturbed);
                         long stall = disk.longestMillis();
@@ -170,12 +174,17 @@ class IsolationBench {
         }
     }
 
-    private static Histogram beside(Row row, LocalCluster cluster, Callable<Histogram> phase) throws Exception {
+    private static Histogram beside(Row row, LocalCluster cluster, String leader, Callable<Histogram> phase)
+            throws Exception {
         try (Walnut client = cluster.client().build();
                 ExecutorService threads = Executors.newCachedThreadPool()) {
             List<Future<?>> running = new ArrayList<>();
             for (int i = 0; i < row.threads; i++) {
-                String node = cluster.nodes().get(i % cluster.nodes().size()).endpoint();
+                NodeLayout target = cluster.nodes().get(i % cluster.nodes().size());
+                if (LEADER_ONLY && !target.id().equals(leader)) {
+                    continue;
+                }
+                String node = target.endpoint();
                 running.add(threads.submit(() -> {
                     row.work.run(client, node, row.records);
                     return true;

@@ -90,6 +90,7 @@ class LargeNodeBench {
     /** A client that retries meanwhile pauses for up to 0.4 s between its attempts, so one that comes later is served first. */
     private static void restart(LocalCluster one, Walnut retrying) throws Exception {
         one.kill("n1");
+        Duration own = processorTime(ProcessHandle.current());
         long begin = System.nanoTime();
         one.start();
         var retried = retrying.appendAsync("bulk", Record.of(new byte[1])).thenApply(_ -> System.nanoTime());
@@ -101,9 +102,20 @@ class LargeNodeBench {
             later.append("bulk", Record.of(new byte[1]));
             long served = System.nanoTime();
             print(
+                    "processor time of the node: %d ms, of the clients: %d ms",
+                    ProcessHandle.current()
+                            .children()
+                            .mapToLong(node -> processorTime(node).toMillis())
+                            .sum(),
+                    processorTime(ProcessHandle.current()).minus(own).toMillis());
+            print(
                     "first append after kill -9: %.2f s; of a client that retried: %.2f s",
                     (served - begin) / 1e9, (retried.get() - begin) / 1e9);
         }
+    }
+
+    private static Duration processorTime(ProcessHandle process) {
+        return process.info().totalCpuDuration().orElseThrow();
     }
 
     private static boolean listens(NodeLayout node) {
