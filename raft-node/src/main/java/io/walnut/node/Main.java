@@ -37,8 +37,7 @@ public final class Main {
 
     public static void main(String[] args) {
         AddressCache.shorten();
-        // Netty's events about its buffers would initialize the flight recorder in every start, whether it records or
-        // not.
+        // Netty's events about its buffers would initialize the flight recorder even if nothing is recorded.
         System.getProperties().putIfAbsent("io.grpc.netty.shaded.io.netty.jfr.enabled", "false");
         String format = System.getenv().getOrDefault(LogLine.VARIABLE, "");
         if (!LogLine.isFormat(format)) {
