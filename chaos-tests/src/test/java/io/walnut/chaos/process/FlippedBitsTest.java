@@ -38,11 +38,13 @@ class FlippedBitsTest {
     private static final Duration LIMIT = Duration.ofMinutes(3);
     private static final String LOG = "log";
     private static final String SEGMENT = "wal/#.seg";
+    private static final String CONFIGURATION = "current/raft-meta.conf";
 
     private final Random random = new Random(SEED);
     private final List<String> records = new ArrayList<>();
     private LocalCluster cluster;
     private Walnut walnut;
+    private byte[] configuration;
 
     @BeforeEach
     void start(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws Exception {
@@ -51,6 +53,7 @@ class FlippedBitsTest {
         walnut = BackupUnderLoadTest.started(cluster);
         walnut.createLog(LOG);
         appendAroundASnapshot();
+        configuration = Files.readAllBytes(group("n1").resolve(CONFIGURATION));
     }
 
     @AfterEach
@@ -103,7 +106,7 @@ class FlippedBitsTest {
                 }
                 for (String kind : List.of(
                                 List.of("votes", "promised", "wal/CLEAN"),
-                                List.of("wal/MANIFEST", "current/raft-meta.conf"),
+                                List.of("wal/MANIFEST", CONFIGURATION),
                                 List.of("snapshots/#-#/image", "node.lock"))
                         .get(n)) {
                     flipIn(id, kind);
@@ -188,6 +191,10 @@ class FlippedBitsTest {
 
     /** Chooses a byte that is not zero, because padding is never read. In Ratis's file of text, that is the last digit of the term. */
     private void flipIn(String id, String kind) throws IOException {
+        if (kind.equals(CONFIGURATION) && Files.notExists(group(id).resolve(kind))) {
+            // Every start deletes this file, and it comes back only with the next leader.
+            Files.write(group(id).resolve(kind), configuration);
+        }
         List<Path> files = filesByKind(id).getOrDefault(kind, List.of());
         assertThat(files).as("%s of %s", kind, id).isNotEmpty();
         Path file = kind.endsWith(".seg") ? files.getFirst() : files.getLast();
