@@ -23,7 +23,10 @@ public final class Plans {
                                         ? "if its machine is gone, run 'walnut cluster replace'"
                                         : "correct a wrong address with 'walnut cluster add', or run 'walnut cluster remove "
                                                 + id + "'")));
-        now.answers().forEach((id, member) -> steps.addAll(stepsOf(member, Questions.lag(before, now, id))));
+        // Only a leader sends a member what it lacks.
+        now.answers()
+                .forEach((id, member) -> steps.addAll(
+                        stepsOf(member, Questions.lag(before, now, id).filter(why -> election.ok()))));
         now.ids()
                 .forEach(id ->
                         now.restartRisk(id).ifPresent(risk -> steps.add("waits for you to correct files: " + risk)));

@@ -31,6 +31,18 @@ public final class Questions {
         if (leader.isPresent()) {
             return new Answer(true, leads(leader.get()), reasons);
         }
+        List<String> empty = now.answers().values().stream()
+                .filter(member -> member.walDurableLsn() == 0 && now.committed() > 0)
+                .map(ClusterStatus::nodeId)
+                .toList();
+        if (now.voters().stream().filter(id -> !empty.contains(id)).count() < now.majority()) {
+            return new Answer(
+                    false,
+                    "too few members have their data to elect a leader, because the log is empty on "
+                            + String.join(", ", empty)
+                            + "; if this lasts, give them their disks back, or run 'walnut backup create --allow-stale' and 'walnut restore'",
+                    reasons);
+        }
         for (ClusterStatus member : now.answers().values()) {
             if (now.silent().containsKey(member.leaderId())) {
                 return new Answer(
@@ -39,7 +51,7 @@ public final class Questions {
                                 + ", which has just failed or cannot be reached from here",
                         reasons);
             }
-            if (member.walDurableLsn() == 0 && now.committed() > 0) {
+            if (empty.contains(member.nodeId())) {
                 reasons.add(member.nodeId() + " has an empty log; start the members that have data");
             }
         }

@@ -45,6 +45,21 @@ class QuestionsTest {
     }
 
     @Test
+    void twoLostDisksOfThreeLeadToTheRescueAndOneDoesNot() {
+        ClusterStatus survivor = member("n1", "", 1, 50, 50, false);
+        ClusterStatus empty = member("n2", "", 0, 0, 0, false);
+        var two =
+                new ClusterView(Map.of("n1", survivor, "n2", empty, "n3", member("n3", "", 0, 0, 0, false)), Map.of());
+        var one = new ClusterView(
+                Map.of("n1", survivor, "n2", empty, "n3", member("n3", "", 1, 50, 50, false)), Map.of());
+
+        Answer plan = Plans.recovery(two, two);
+        assertThat(plan.summary()).contains("needs a leader", "n2", "n3", "backup create --allow-stale");
+        assertThat(plan.toString()).doesNotContain("what it lacks");
+        assertThat(Plans.recovery(one, one).toString()).doesNotContain("--allow-stale");
+    }
+
+    @Test
     void aMemberThatCannotReloadItsFilesMustNotBeRestarted() {
         List<ClusterStatus.Member> members =
                 List.of(new ClusterStatus.Member("n2", "", "", "follower", 0, List.of("security")));
