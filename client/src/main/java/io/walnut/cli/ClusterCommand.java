@@ -6,11 +6,9 @@ import io.walnut.client.Walnut;
 import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -90,14 +88,7 @@ final class ClusterCommand implements Runnable {
                     // The first attempt may have spent its time on loading TLS, or the nodes have started since.
                     survey = MemberSurvey.of(asking, client.endpoints);
                 }
-                survey.askMembersOf(seen);
-                // The first answer may come from a node that is cut off, or no longer a member.
-                seen = seen.members().stream()
-                        .map(survey::answerOf)
-                        .filter(Objects::nonNull)
-                        .filter(answer -> answer.role().equals("leader"))
-                        .max(Comparator.comparingLong(ClusterStatus::term))
-                        .orElse(seen);
+                seen = survey.leaderOr(seen);
                 survey.askMembersOf(seen);
                 for (ClusterStatus.Member member : seen.members()) {
                     rows.add(row(survey, seen.clusterId(), member));

@@ -76,7 +76,7 @@ public final class ExplainCommand implements Runnable {
                     ClusterStatus unused = client.awaitStatus(terminal);
                     survey = MemberSurvey.of(asking, client.endpoints);
                 }
-                ClusterStatus seen = survey.anyAnswer().orElseGet(asking::status);
+                ClusterStatus seen = survey.leaderOr(survey.anyAnswer().orElseGet(asking::status));
                 answer = answer(ClusterView.of(survey, seen), () -> {
                     Thread.sleep(BETWEEN_VIEWS.toMillis());
                     return ClusterView.of(MemberSurvey.of(asking, client.endpoints), seen);

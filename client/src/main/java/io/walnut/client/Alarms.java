@@ -28,6 +28,12 @@ public final class Alarms {
         return of(admin.call(AlarmServiceGrpc.getListAlarmsMethod(), ListAlarmsRequest.getDefaultInstance()));
     }
 
+    /** Like {@link #list}, as the node at {@code host:port} knows them. */
+    public List<Alarm> listAt(String endpoint) {
+        return of(
+                admin.callAt(endpoint, AlarmServiceGrpc.getListAlarmsMethod(), ListAlarmsRequest.getDefaultInstance()));
+    }
+
     /** Silences an alarm until its cause has ended. Returns whether there is such an alarm. */
     public boolean clear(String node, String kind) {
         var request =

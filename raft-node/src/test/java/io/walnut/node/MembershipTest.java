@@ -128,6 +128,25 @@ class MembershipTest {
     }
 
     @Test
+    void commandsThatAskARemovedNodeDescribeTheMembers() throws Exception {
+        keys.put("cluster.peers", String.join(",", address("n1"), address("n2"), address("n3"), address("n4")));
+        start("n1", "n2", "n3", "n4");
+        try (Walnut walnut = connect("n2")) {
+            awaitReady();
+            ClusterMembers members = new ClusterMembers(walnut);
+            patiently(() -> members.transferLeader("n1"));
+            patiently(() -> members.remove("n1"));
+            await(
+                    "n1 knows no leader",
+                    () -> walnut.status(endpoint("n1")).leaderId().isEmpty());
+        }
+        for (String command : List.of("explain recovery-plan", "explain can-stop n2", "cluster hash", "alarm ls")) {
+            String[] arguments = (command + " --endpoints " + endpoint("n1")).split(" ", -1);
+            await(command, () -> Main.commandLine().execute(arguments) == ExitCode.OK);
+        }
+    }
+
+    @Test
     void aDirectoryThatWasUsedAloneIsRefusedInACluster() throws Exception {
         keys.put("cluster.peers", address("n3"));
         start("n3");

@@ -5,13 +5,16 @@ import io.walnut.cli.ExitCode;
 import io.walnut.cli.PrintingCommand;
 import io.walnut.cli.Terminal;
 import io.walnut.cli.UsageErrors;
+import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.client.Alarms;
+import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -59,7 +62,10 @@ public final class AlarmCommand implements Runnable {
         @Override
         public Integer call() throws IOException {
             try (Walnut walnut = client.connect(terminal)) {
-                List<Alarms.Alarm> alarms = new Alarms(walnut.admin()).list();
+                ClusterStatus first = walnut.status();
+                Optional<String> leader = first.leaderId().isEmpty() ? leaderAddress(walnut) : Optional.empty();
+                Alarms known = new Alarms(walnut.admin());
+                List<Alarms.Alarm> alarms = leader.map(known::listAt).orElseGet(known::list);
                 List<Map<String, @Nullable Object>> rows = new ArrayList<>();
                 for (Alarms.Alarm alarm : alarms) {
                     Map<String, @Nullable Object> row = new LinkedHashMap<>();
@@ -71,13 +77,22 @@ public final class AlarmCommand implements Runnable {
                     rows.add(row);
                 }
                 client.output().print(terminal, List.of("node", "alarm", "state", "since", "advice"), rows);
-                if (walnut.status().leaderId().isEmpty()) {
+                if (first.leaderId().isEmpty() && leader.isEmpty()) {
                     terminal.err()
                             .println(
                                     "walnut: this node knows no leader, so the list may be out of date; run 'walnut explain why-not-leader'");
                 }
                 return alarms.stream().allMatch(Alarms.Alarm::cleared) ? ExitCode.OK : ExitCode.NOT_OK;
             }
+        }
+
+        /** Finds a leader of which the first node does not know, for example because that node was removed. */
+        private static Optional<String> leaderAddress(Walnut walnut) {
+            ClusterStatus status = MemberSurvey.currentStatus(walnut);
+            return status.members().stream()
+                    .filter(member -> member.id().equals(status.leaderId()))
+                    .map(ClusterStatus.Member::clientAddress)
+                    .findFirst();
         }
     }
 

@@ -2,9 +2,11 @@ package io.walnut.cli.explain;
 
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -40,6 +42,23 @@ public final class MemberSurvey {
     /** Returns the answer of the first node that has answered. */
     public Optional<ClusterStatus> anyAnswer() {
         return answersByAddress.values().stream().findFirst();
+    }
+
+    /** Returns the status of some node, or of the leader if that node knows none: it may no longer be a member. */
+    public static ClusterStatus currentStatus(Walnut walnut) {
+        ClusterStatus first = walnut.status();
+        return first.leaderId().isEmpty() ? new MemberSurvey(walnut).leaderOr(first) : first;
+    }
+
+    /** Asks the members that {@code first} names, and prefers a leader's answer, because the first may be out of date. */
+    public ClusterStatus leaderOr(ClusterStatus first) {
+        askMembersOf(first);
+        return first.members().stream()
+                .map(this::answerOf)
+                .filter(Objects::nonNull)
+                .filter(answer -> answer.role().equals("leader"))
+                .max(Comparator.comparingLong(ClusterStatus::term))
+                .orElse(first);
     }
 
     /** Asks the members that have not answered yet, at the addresses that they advertise. */

@@ -1,5 +1,6 @@
 package io.walnut.cli.storage;
 
+import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import java.util.LinkedHashMap;
@@ -14,7 +15,7 @@ public final class MemberAddresses {
 
     /** Returns addresses by member id. One of {@code endpoints} is preferred, because an advertised one may not work from here. */
     public static Map<String, String> of(Walnut walnut, String endpoints) {
-        ClusterStatus cluster = walnut.status();
+        ClusterStatus cluster = MemberSurvey.currentStatus(walnut);
         Map<String, String> addresses = new TreeMap<>();
         cluster.members().forEach(member -> addresses.put(member.id(), member.clientAddress()));
         Map<String, CompletableFuture<Optional<ClusterStatus>>> asked = new LinkedHashMap<>();
