@@ -112,6 +112,26 @@ class PeerRepairTest {
     }
 
     @Test
+    void aBackupReportsTheDamageOfTheOnlyNodeThatAnswers() throws Exception {
+        cluster.stop(2, 3);
+        record(1, 5).flip();
+        // A leader would be asked last.
+        Members.await(
+                "n1 knows no leader", () -> cluster.walnut.status().leaderId().isEmpty());
+
+        int code = Main.commandLine()
+                .execute(
+                        "backup",
+                        "create",
+                        directory.resolve("backups").toString(),
+                        "--allow-stale",
+                        "--deadline=2s",
+                        "--endpoints=" + cluster.members.endpoints());
+
+        assertThat(code).isEqualTo(ExitCode.DAMAGED);
+    }
+
+    @Test
     void aRecordThatNoMemberHasIsAGapAndAnAlarmUntilItsLossIsAccepted() throws Exception {
         for (int n = 1; n <= 3; n++) {
             record(n, 25).flip();

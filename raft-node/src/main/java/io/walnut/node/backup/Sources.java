@@ -1,10 +1,14 @@
 package io.walnut.node.backup;
 
+import com.google.common.base.Throwables;
+import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.rpc.admin.RemoteSnapshot;
+import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.text.Printable;
+import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
 import java.io.IOException;
 import java.util.Comparator;
@@ -41,7 +45,7 @@ final class Sources {
         if (node != null && node.contains(":")) {
             return List.of(new Source(node, node));
         }
-        ClusterStatus status = walnut.status();
+        ClusterStatus status = MemberSurvey.currentStatus(walnut);
         List<Source> found = status.members().stream()
                 .filter(member -> node == null || node.equals(member.id()))
                 .map(member -> new Source(member.id(), member.clientAddress()))
@@ -59,21 +63,33 @@ final class Sources {
         return found;
     }
 
-    /** Does the work with the snapshot of the first node with which it succeeds. */
+    /** Does the work with the snapshot of the first node with which it succeeds. If there is none, damage is the failure that counts. */
     <T> T withSnapshot(Walnut walnut, String preferred, boolean allowStale, Work<T> work)
             throws IOException, InterruptedException {
+        Exception damage = null;
         for (Iterator<Source> sources = list(walnut, preferred).iterator(); ; ) {
             Source source = sources.next();
             try (RemoteSnapshot snapshot = new RemoteSnapshot(walnut.admin(), source.address, allowStale)) {
                 return work.with(snapshot);
             } catch (WalnutException | WalException e) {
-                if (!sources.hasNext()) {
+                if (!sources.hasNext() && damage == null) {
                     throw e;
                 }
                 spec.commandLine()
                         .getErr()
                         .println(Printable.of("walnut: skipping node " + source.id + ": " + e.getMessage()));
+                damage = isDamage(e) ? e : damage;
+            }
+            if (!sources.hasNext() && damage != null) {
+                Throwables.throwIfUnchecked(damage);
+                throw (IOException) damage;
             }
         }
+    }
+
+    private static boolean isDamage(Exception failure) {
+        return failure instanceof WalCorruptException
+                || (failure instanceof WalnutException refusal
+                        && refusal.code() == ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH);
     }
 }
