@@ -6,7 +6,6 @@ import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.rpc.admin.RemoteSnapshot;
-import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
@@ -88,8 +87,6 @@ final class Sources {
     }
 
     private static boolean isDamage(Exception failure) {
-        return failure instanceof WalCorruptException
-                || (failure instanceof WalnutException refusal
-                        && refusal.code() == ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH);
+        return failure instanceof WalCorruptException || failure instanceof WalnutException.ChecksumMismatch;
     }
 }
