@@ -19,10 +19,7 @@ public final class Plans {
                 .forEach((id, why) -> steps.add(
                         "waits for you to start " + id + ", or to correct its network or its certificate if it runs ("
                                 + why + "), and then sends it what it has missed; "
-                                + (now.voters().contains(id)
-                                        ? "if its machine is gone, run 'walnut cluster replace'"
-                                        : "correct a wrong address with 'walnut cluster add', or run 'walnut cluster remove "
-                                                + id + "'")));
+                                + ifGone(now, id)));
         // Only a leader sends a member what it lacks.
         now.answers()
                 .forEach((id, member) -> steps.addAll(
@@ -39,6 +36,15 @@ public final class Plans {
                 steps);
     }
 
+    private static String ifGone(ClusterView now, String id) {
+        if (now.voters().stream().filter(now.answers()::containsKey).count() < now.majority()) {
+            return "if a majority is gone for good, run 'walnut backup create --allow-stale' and 'walnut restore'";
+        }
+        return now.voters().contains(id)
+                ? "if its machine is gone, run 'walnut cluster replace'"
+                : "correct a wrong address with 'walnut cluster add', or run 'walnut cluster remove " + id + "'";
+    }
+
     private static List<String> stepsOf(ClusterStatus member, Optional<String> lag) {
         String id = member.nodeId();
         List<String> steps = new ArrayList<>();
@@ -52,14 +58,15 @@ public final class Plans {
             steps.add("waits for a member with a good copy, and then repairs the log of " + id
                     + "; 'walnut alarm ls' says if none has one");
         }
+        if (steps.isEmpty() && !member.notReady().isEmpty()) {
+            steps.add("waits for " + id + " to be ready: " + member.notReady());
+        }
         lag.ifPresent(why -> steps.add("sends " + id + " what it lacks; " + why));
-        if (member.role().equals("learner")) {
+        // A drained member is a learner, too. It is never ready, and says so.
+        if (member.role().equals("learner") && (member.notReady().isEmpty() || lag.isPresent())) {
             steps.add(
                     "gives " + id
                             + " the vote when it has caught up, if 'walnut cluster members' shows it as joining; otherwise waits for 'walnut cluster promote'");
-        }
-        if (steps.isEmpty() && !member.notReady().isEmpty()) {
-            steps.add("waits for " + id + " to be ready: " + member.notReady());
         }
         return steps;
     }

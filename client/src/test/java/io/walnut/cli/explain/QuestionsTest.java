@@ -60,6 +60,50 @@ class QuestionsTest {
     }
 
     @Test
+    void aReplacementIsSuggestedOnlyWhileAMajorityAnswers() {
+        ClusterStatus first = member("n1", "", 1, 50, 50, false);
+        var oneGone = new ClusterView(Map.of("n1", first, "n2", member("n2", "", 1, 50, 50, false)), Map.of("n3", "?"));
+        var twoGone = new ClusterView(Map.of("n1", first), Map.of("n2", "?", "n3", "?"));
+
+        assertThat(Plans.recovery(oneGone, oneGone).toString()).contains("cluster replace");
+        assertThat(Plans.recovery(twoGone, twoGone).toString())
+                .contains("walnut restore")
+                .doesNotContain("cluster replace");
+    }
+
+    @Test
+    void aPlanSaysWhyAMemberIsNotReady() {
+        ClusterView drained = view(100, notReady("n1", "learner", 100, "this node is drained"));
+        ClusterView revoked = view(100, notReady("", "follower", 50, "peer:n3 is revoked"));
+
+        assertThat(Plans.recovery(drained, drained).reasons())
+                .filteredOn(step -> step.contains("n3"))
+                .containsExactly("waits for n3 to be ready: this node is drained");
+        assertThat(Plans.recovery(revoked, revoked).reasons()).contains("waits for n3 to be ready: peer:n3 is revoked");
+    }
+
+    private static ClusterStatus notReady(String leader, String role, long applied, String why) {
+        return new ClusterStatus(
+                "c",
+                "n3",
+                leader,
+                1,
+                role,
+                applied,
+                applied,
+                0,
+                applied,
+                0,
+                false,
+                0,
+                "1",
+                Instant.EPOCH,
+                List.of(),
+                false,
+                why);
+    }
+
+    @Test
     void aMemberThatCannotReloadItsFilesMustNotBeRestarted() {
         List<ClusterStatus.Member> members =
                 List.of(new ClusterStatus.Member("n2", "", "", "follower", 0, List.of("security")));
