@@ -146,9 +146,32 @@ public final class Guard implements AutoCloseable {
         }
     }
 
-    /** Returns why clients should avoid this node: its certificate has expired, or a majority has another access file. */
+    /** Returns why clients should avoid this node: its certificate has expired or is revoked, or a majority has another access file. */
     public Optional<String> whyNotReady() {
-        return expired().or(copies::whyNotReady);
+        return expired().or(this::revoked).or(copies::whyNotReady);
+    }
+
+    private Optional<String> revoked() {
+        try {
+            if (usesTls()) {
+                requireNotRevoked(
+                        new Principal(Principal.Role.PEER, nodeId),
+                        certificates().chain());
+            }
+            return Optional.empty();
+        } catch (RefusedException e) {
+            return Optional.of("the other members refuse this node: " + e.getMessage());
+        }
+    }
+
+    private void requireNotRevoked(Principal who, List<X509Certificate> chain) throws RefusedException {
+        rules().requireNotRevoked(who);
+        for (X509Certificate each : chain) {
+            if (rules().revokedSerials().contains(each.getSerialNumber())) {
+                throw new RefusedException(Certificates.named(each)
+                        + " is revoked in the access file by its serial number; get a new one");
+            }
+        }
     }
 
     /** Returns what an operator should correct, even if the node is ready. */
@@ -228,13 +251,7 @@ public final class Guard implements AutoCloseable {
             if (expired.isPresent()) { // or it would go on leading over connections made with an earlier one
                 throw new RefusedException(expired.get());
             }
-            rules().requireNotRevoked(who);
-            for (X509Certificate each : chain) {
-                if (rules().revokedSerials().contains(each.getSerialNumber())) {
-                    throw new RefusedException(Certificates.named(each)
-                            + " is revoked in the access file by its serial number; get a new one");
-                }
-            }
+            requireNotRevoked(who, chain);
         }
     }
 

@@ -189,6 +189,25 @@ class ReloadTest {
     }
 
     @Test
+    void aNodeThatIsRevokedSaysWhyItIsNotReady() throws Exception {
+        SecureCluster files = new SecureCluster(directory, 1, "revoked: [peer:n2]");
+        try (Guard guard =
+                Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), InstantSource.system())) {
+            assertThat(guard.whyNotReady()).isEmpty();
+            for (String entry : List.of(
+                    "peer:n1",
+                    "serial:%X"
+                            .formatted(guard.certificates().chain().getFirst().getSerialNumber()))) {
+                files.access("revoked: [" + entry + "]");
+                guard.look();
+                guard.look();
+                assertThat(guard.whyNotReady().orElseThrow())
+                        .contains("is revoked", entry.startsWith("peer") ? entry : "serial number");
+            }
+        }
+    }
+
+    @Test
     void withoutAnAccessFileEveryClientOfTheCaMayDoEverythingAndNobodyElse() throws Exception {
         NodeConfig config =
                 new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none", "access.file", "none"));
