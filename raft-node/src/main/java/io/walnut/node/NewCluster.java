@@ -150,6 +150,10 @@ final class NewCluster {
         files.forEach(file -> out.println("  walnut server --config " + file));
         out.println("Keep the files outside the data directory, for example as /etc/walnut/walnut.yaml.");
         out.println(lead);
-        out.println("  Walnut.connect(\"" + endpoints + "\")");
+        out.println(
+                first.security().tls().isPresent()
+                        ? "  Walnut.builder().endpoints(\"" + endpoints
+                                + "\").tls(Tls.fromDirectory(certificates)).build()"
+                        : "  Walnut.connect(\"" + endpoints + "\")");
     }
 }

@@ -359,6 +359,9 @@ class BackupTest {
         String at = "--endpoints=" + source.endpoints();
         assertThat(run(1, "backup", "verify", backups)).contains("has no backups");
         assertThat(run(2, "backup", "prune", backups, "--keep=0")).contains("expected 1 or more");
+        assertThat(run(1, "backup", "ls", backups)).contains("does not exist");
+        assertThat(run(1, "backup", "prune", backups, "--keep=1")).contains("does not exist");
+        assertThat(run(2, "cluster", "clone", backups, at, "--port=65535")).contains("65535");
         assertThat(run(2, "backup", "ls", "gs://bucket")).contains("expected a directory or s3://");
         assertThat(run(2, "cluster", "snapshot", at, "--node=n9")).contains("expected one of [n1]");
         assertThat(run(1, "restore", backups, "--dir", directory.resolve("n1"), "--peers", NEVER_STARTED))

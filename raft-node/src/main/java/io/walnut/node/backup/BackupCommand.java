@@ -125,6 +125,7 @@ public final class BackupCommand implements Runnable {
 
         @Override
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
+            archive.location().requireExists();
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
             int code = ExitCode.OK;
             for (BackupId id : archive.ids()) {
@@ -200,6 +201,7 @@ public final class BackupCommand implements Runnable {
         @Override
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
             UsageErrors.require(spec, "--keep", keep, 1);
+            archive.location().requireExists();
             Archive.Pruned pruned = archive.prune(
                     keep,
                     within == null ? Instant.MAX : archive.clock().instant().minus(within),

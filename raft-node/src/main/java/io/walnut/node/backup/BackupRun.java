@@ -80,7 +80,6 @@ final class BackupRun implements AutoCloseable {
      * @throws WalCorruptException if the node's files are damaged
      */
     Backup store(RemoteSnapshot snapshot) throws IOException, InterruptedException {
-
         List<SnapshotFile> files = snapshot.files();
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try {

@@ -9,6 +9,7 @@ import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
+import io.walnut.node.local.ThrowawayCluster;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RestoredMember;
 import io.walnut.node.raft.snapshot.Parallel;
@@ -66,6 +67,13 @@ public final class CloneCommand implements Callable<Integer>, WalnutCli.ClusterV
     int nodes;
 
     @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            defaultValue = "0",
+            description = "Client port of the first node, as for 'up' (default: free ports).")
+    int port;
+
+    @Option(
             names = "--set",
             paramLabel = "KEY=VALUE",
             description = "A setting for all nodes, such as a raised limit. Can be repeated.")
@@ -102,13 +110,15 @@ public final class CloneCommand implements Callable<Integer>, WalnutCli.ClusterV
     }
 
     private LocalCluster.Settings cluster() {
+        ThrowawayCluster.checkPort(spec, port);
         try {
             var cluster = LocalCluster.Settings.ofNodes(nodes)
+                    .firstPort(port)
                     .with("cluster.id", GroupKind.newPromotedId().toString());
             for (Map.Entry<String, String> setting : settings.entrySet()) {
                 if (setting.getKey().matches("(node|cluster|client|peer|http)\\b.*")) {
-                    throw new IllegalArgumentException(
-                            setting.getKey() + " cannot be set: a clone has its own identity and ports");
+                    throw new IllegalArgumentException(setting.getKey()
+                            + " cannot be set: a clone has its own identity, and --port sets its ports");
                 }
                 cluster = cluster.with(setting.getKey(), setting.getValue());
             }

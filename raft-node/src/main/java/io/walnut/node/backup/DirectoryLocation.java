@@ -17,6 +17,13 @@ import java.util.stream.Stream;
 /** Stores each object as a file that only its owner can read. A crash may leave a file {@code NAME.*.tmp}. */
 record DirectoryLocation(Path root) implements Location {
     @Override
+    public void requireExists() throws IOException {
+        if (!Files.isDirectory(root)) {
+            throw new IOException(root + " does not exist; check the path, and that its volume is mounted");
+        }
+    }
+
+    @Override
     public void put(String folder, String name, byte[] bytes) throws IOException {
         Path directory = root.resolve(folder);
         create(directory);

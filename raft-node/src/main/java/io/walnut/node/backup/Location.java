@@ -27,6 +27,9 @@ interface Location extends AutoCloseable {
         return new DirectoryLocation(Path.of(text).toAbsolutePath().normalize());
     }
 
+    /** Fails if the place itself is missing, as after a typing error or when a volume is not mounted. */
+    default void requireExists() throws IOException {}
+
     /** Creates or replaces an object. Atomic, and durable on return. */
     void put(String folder, String name, byte[] bytes) throws IOException;
 

@@ -28,8 +28,8 @@ public final class ThrowawayCluster implements AutoCloseable {
         Runtime.getRuntime().addShutdownHook(onInterrupt);
     }
 
-    /** Checks the option {@code --port} of a command that creates such a cluster. */
-    static void checkPort(CommandSpec spec, int port) {
+    /** Checks the option {@code --port} of a command that creates a local cluster. */
+    public static void checkPort(CommandSpec spec, int port) {
         if (port < 0 || port > NodeLayout.HIGHEST_FIRST_PORT) {
             throw new ParameterException(
                     spec.commandLine(),
