@@ -20,7 +20,7 @@ final class Handshakes {
     Handshakes(String port, LongSupplier nanoClock) {
         this(
                 new HandshakeQueue(port + "-handshakes", () -> {}),
-                new HandshakeQueue(port + "-spare-handshakes", LowPriority::forThisThread),
+                new HandshakeQueue(port + "-spare-handshakes", LowPriority.LOWEST::forThisThread),
                 nanoClock);
     }
 

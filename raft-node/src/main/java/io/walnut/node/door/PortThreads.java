@@ -9,6 +9,7 @@ import io.grpc.netty.shaded.io.netty.channel.epoll.EpollServerSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
 /** The threads that serve the sockets of a port. */
@@ -16,10 +17,18 @@ public final class PortThreads implements AutoCloseable {
     private final EventLoopGroup group;
 
     public PortThreads(String name, int threads) {
+        this(name, threads, () -> {});
+    }
+
+    /** @param prepare runs first in each thread */
+    public PortThreads(String name, int threads, Runnable prepare) {
+        ThreadFactory named = new DefaultThreadFactory(name, true);
+        ThreadFactory prepared = work -> named.newThread(() -> {
+            prepare.run();
+            work.run();
+        });
         group = new MultiThreadIoEventLoopGroup(
-                threads,
-                new DefaultThreadFactory(name, true),
-                Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+                threads, prepared, Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
     }
 
     public EventLoopGroup group() {

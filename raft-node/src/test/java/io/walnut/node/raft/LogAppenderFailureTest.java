@@ -143,7 +143,7 @@ class LogAppenderFailureTest {
     private PeerCall.Interceptor counting(String member) {
         Set<Long> connections = ConcurrentHashMap.newKeySet();
         return (call, next) -> {
-            if (withheld && call.lane() == Lane.BULK) {
+            if (withheld && (call.lane() == Lane.BULK || call.lane() == Lane.SNAPSHOT)) {
                 return CompletableFuture.failedFuture(new IOException("no copies yet"));
             }
             if (connections.add(call.connection())) {

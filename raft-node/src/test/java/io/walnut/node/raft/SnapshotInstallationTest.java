@@ -4,17 +4,22 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -24,6 +29,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A follower that needs a snapshot, behind a port that the test controls. */
@@ -101,12 +108,12 @@ class SnapshotInstallationTest {
                 : started.thenApplyAsync(
                         node -> {
                             synchronized (node.division()) {
-                                return next.handle(call)
-                                        .orTimeout(60, TimeUnit.SECONDS)
-                                        .join();
+                                return assertDoesNotThrow(
+                                        () -> next.handle(call).get(60, TimeUnit.SECONDS));
                             }
                         },
-                        Thread::startVirtualThread);
+                        Thread.ofPlatform().daemon()
+                                ::start); // a carrier of virtual threads would keep the low priority
         started.complete(cluster.start(follower));
         awaitInstalled();
         assertThat(bytesThroughRatis).hasValue(0);
@@ -115,6 +122,52 @@ class SnapshotInstallationTest {
                 "nothing is left",
                 () -> Files.notExists(group.resolve("received"))
                         && Arrays.equals(group.resolve("discarded").toFile().list(), new String[0]));
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void onlyTheThreadsOfTheTransferHaveALowPriority() throws Exception {
+        int usual = nice(Path.of("/proc/thread-self"));
+        assumeTrue(usual < 10, "the tests run at a low priority themselves");
+        Set<String> lowered = ConcurrentHashMap.newKeySet();
+        port = (call, next) -> {
+            if (carriesFiles(call)) {
+                lowered.addAll(threadsBelow(usual));
+            }
+            return next.handle(call);
+        };
+        cluster.start(follower);
+        awaitInstalled();
+        // A thread inherits the priority of the one that starts it, and a failover starts many.
+        cluster.stop(cluster.awaitLeader());
+        cluster.submit("at another leader");
+        lowered.addAll(threadsBelow(usual));
+
+        assertThat(lowered)
+                .containsExactlyInAnyOrder("snapshot-copy", "snapshot-send", "snapshot-rece", "peer-snapshot");
+    }
+
+    /** Returns the first 13 letters of the names. Leaves out the threads for handshakes that other tests may have started. */
+    private static List<String> threadsBelow(int usual) {
+        List<String> names = new ArrayList<>();
+        for (File thread : new File("/proc/self/task").listFiles()) {
+            try {
+                int nice = nice(thread.toPath());
+                if (nice > usual && nice < 19) {
+                    names.add("%.13s"
+                            .formatted(Files.readString(thread.toPath().resolve("comm"))
+                                    .strip()));
+                }
+            } catch (IOException e) {
+                // It has ended.
+            }
+        }
+        return names;
+    }
+
+    private static int nice(Path thread) throws IOException {
+        String stat = Files.readString(thread.resolve("stat"));
+        return Integer.parseInt(stat.substring(stat.lastIndexOf(')')).split(" ", -1)[17]);
     }
 
     @Test

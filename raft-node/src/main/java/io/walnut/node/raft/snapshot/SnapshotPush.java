@@ -2,6 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
+import io.walnut.node.door.LowPriority;
 import io.walnut.wal.io.PastCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -62,6 +63,7 @@ public final class SnapshotPush {
             return false;
         }
         var _ = Parallel.map(IntStream.range(0, files.size()).boxed().toList(), FILES_AT_ONCE, file -> {
+            LowPriority.BACKGROUND.forThisThread();
             send(file, there.getLong(file * Long.BYTES), files.get(file).bytes());
             return file;
         });

@@ -33,6 +33,11 @@ public final class PeerRequests {
     /** Sends a request. Code that depends on the future must not block. */
     public static CompletableFuture<ByteString> call(
             RaftServer.Division self, String to, String name, ByteString bytes) {
+        return call(self, to, Lane.BULK, name, bytes);
+    }
+
+    static CompletableFuture<ByteString> call(
+            RaftServer.Division self, String to, Lane lane, String name, ByteString bytes) {
         if (!(self.getRaftServer().getServerRpc() instanceof PeerTransport transport)) {
             return CompletableFuture.failedFuture(new IOException("this node has no peer port"));
         }
@@ -42,7 +47,7 @@ public final class PeerRequests {
                 .setMessage(ClientMessageEntryProto.newBuilder()
                         .setContent(prefix(name).concat(bytes)))
                 .build();
-        return transport.call(peer, Lane.BULK, request, BytesValue.class).thenApply(BytesValue::getValue);
+        return transport.call(peer, lane, request, BytesValue.class).thenApply(BytesValue::getValue);
     }
 
     /** Returns an interceptor that answers the requests of this name. Its threads end when they are idle. */

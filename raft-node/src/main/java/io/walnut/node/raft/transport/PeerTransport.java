@@ -61,6 +61,8 @@ final class PeerTransport implements RaftServerRpc {
     /** Sends {@link PeerRequests}. */
     private final Loop asking = new Loop("peer-ask");
 
+    private final Loop snapshots = Loop.inBackground("snapshot-send");
+
     final ReadConfirmations reads = new ReadConfirmations();
 
     private final RaftServer server;
@@ -136,10 +138,12 @@ final class PeerTransport implements RaftServerRpc {
                 switch (route.lane) {
                     case DATA -> sending;
                     case BULK -> asking;
+                    case SNAPSHOT -> snapshots;
                     case CONTROL -> control;
                 },
                 door,
-                blocking,
+                // A thread of the pool would keep the priority of the loop that has started it.
+                route.lane == Lane.SNAPSHOT ? Thread.ofPlatform().daemon().name("snapshot-connect")::start : blocking,
                 route.lane,
                 server.getId().toString(),
                 route.to.toString(),
@@ -238,5 +242,6 @@ final class PeerTransport implements RaftServerRpc {
         sending.close();
         storing.close();
         asking.close();
+        snapshots.close();
     }
 }

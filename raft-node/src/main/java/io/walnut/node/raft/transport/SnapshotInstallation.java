@@ -137,8 +137,8 @@ final class SnapshotInstallation {
 
     private ByteString push(ByteString request) throws IOException, ExecutionException, InterruptedException {
         keepLaterEntries();
-        Future<ByteString> answer =
-                PeerRequests.call(leader, appender.getFollowerId().toString(), SnapshotReceiver.REQUESTS, request);
+        Future<ByteString> answer = PeerRequests.call(
+                leader, appender.getFollowerId().toString(), Lane.SNAPSHOT, SnapshotReceiver.REQUESTS, request);
         while (appender.isRunning()) {
             try {
                 return answer.get(LOOK_EVERY_MS, TimeUnit.MILLISECONDS);

@@ -16,7 +16,7 @@ record Greeting(Lane lane, String from, String to) {
     static final String ACCEPTED = NAME + " " + VERSION;
 
     private static final Pattern TEXT = Pattern.compile(
-            NAME + "\\n(\\d{1,9})\\n(\\d{1,9})\\n(DATA|BULK|CONTROL)\\n(\\P{Cc}+)\\n(\\P{Cc}+)(\\n.*)?",
+            NAME + "\\n(\\d{1,9})\\n(\\d{1,9})\\n(DATA|BULK|SNAPSHOT|CONTROL)\\n(\\P{Cc}+)\\n(\\P{Cc}+)(\\n.*)?",
             Pattern.DOTALL);
 
     Frame frame() {

@@ -2,6 +2,7 @@ package io.walnut.node.raft.transport.wire;
 
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoop;
+import io.walnut.node.door.LowPriority;
 import io.walnut.node.door.PortThreads;
 import java.time.Duration;
 import java.util.Set;
@@ -21,7 +22,16 @@ public final class Loop implements Executor, AutoCloseable {
     private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
 
     public Loop(String name) {
-        events = new PortThreads(name, 1).group().next();
+        this(new PortThreads(name, 1));
+    }
+
+    private Loop(PortThreads thread) {
+        events = thread.group().next();
+    }
+
+    /** Returns a loop with {@link LowPriority#BACKGROUND}. It must not start threads that other work needs. */
+    public static Loop inBackground(String name) {
+        return new Loop(new PortThreads(name, 1, LowPriority.BACKGROUND::forThisThread));
     }
 
     /** Has a socket closed with this loop. */

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerPort implements AutoCloseable {
     /** The limit for connections that have greeted. */
-    static final int MAX_CONNECTIONS = 64;
+    static final int MAX_CONNECTIONS = 80;
 
     private static final int UNSENT_BULK_BYTES = 96 << 20;
 
@@ -42,6 +42,7 @@ public final class PeerPort implements AutoCloseable {
     private final Loop control;
     private final Loop data;
     private final Loop bulk = new Loop("peer-bulk");
+    private final Loop snapshots = Loop.inBackground("snapshot-receive");
     private final PeerCall.Handler handler;
     private final Consumer<String> onDisconnected;
     private final Warnings warnings = new Warnings(PeerPort.class);
@@ -79,6 +80,7 @@ public final class PeerPort implements AutoCloseable {
                 .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             bulk.close();
+            snapshots.close();
             throw new IOException(
                     "cannot open the peer port at " + address + ": "
                             + bound.cause().getMessage(),
@@ -100,6 +102,7 @@ public final class PeerPort implements AutoCloseable {
         return switch (lane) {
             case DATA -> data;
             case BULK -> bulk;
+            case SNAPSHOT -> snapshots;
             case CONTROL -> control;
         };
     }
@@ -128,6 +131,7 @@ public final class PeerPort implements AutoCloseable {
     public void close() {
         boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
         bulk.close();
+        snapshots.close();
     }
 
     /** Owned by the loop of its channel. */
@@ -249,8 +253,8 @@ public final class PeerPort implements AutoCloseable {
         }
 
         private void closed(Greeting said) {
-
-            if (members.remove(said, this)) {
+            // An election that began in that lane's thread would hand its priority down to the next leader's threads.
+            if (members.remove(said, this) && said.lane() != Lane.SNAPSHOT) {
                 onDisconnected.accept(said.from());
             }
         }
