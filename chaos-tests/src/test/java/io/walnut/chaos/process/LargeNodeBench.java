@@ -73,7 +73,10 @@ class LargeNodeBench {
         }
         try (LocalCluster three = LocalCluster.open(clone, "384m");
                 Walnut walnut = started(three)) {
-            join(three, walnut, directory.resolve("fourth"), disk);
+            for (int i = 0; i < Integer.getInteger("joins", 3); i++) {
+                join(three, walnut, "n" + (4 + i), directory.resolve("fourth"), disk);
+                MoreFiles.deleteRecursively(directory.resolve("fourth"));
+            }
         }
     }
 
@@ -135,8 +138,9 @@ class LargeNodeBench {
         MoreFiles.deleteRecursively(backups);
     }
 
-    private static void join(LocalCluster three, Walnut walnut, Path directory, Disk disk) throws Exception {
-        NodeLayout node = BackupUnderLoadTest.layout(directory, "n4");
+    /** Adds a fourth member, and removes it again. */
+    private static void join(LocalCluster three, Walnut walnut, String id, Path directory, Disk disk) throws Exception {
+        NodeLayout node = BackupUnderLoadTest.layout(directory, id);
         var settings = LocalCluster.Settings.ofNodes(1)
                 .with("cluster.id", walnut.status().clusterId())
                 .with("cluster.join", "always")
@@ -153,7 +157,7 @@ class LargeNodeBench {
             ClusterMembers members = new ClusterMembers(walnut);
             double seconds = seconds(() -> {
                 members.add(ClusterMembers.Node.parse(BackupUnderLoadTest.peer(node)));
-                Await.until("n4 votes", LIMIT, () -> {
+                Await.until(id + " votes", LIMIT, () -> {
                     Thread.sleep(200);
                     return members.list().stream().noneMatch(ClusterMembers.Member::isUnderWay);
                 });
@@ -164,6 +168,7 @@ class LargeNodeBench {
                     seconds, MIB / seconds, 100 * MIB / seconds / disk.writes, 100 * MIB / seconds / disk.copies);
             print("p99 of appends: %.1f ms before, %.1f ms meanwhile, %.1f times", baseline, p99, p99 / baseline);
             assertThat(walnut.status(node.endpoint()).snapshotIndex()).isPositive();
+            members.remove(id);
         }
     }
 
