@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  */
 public record SnapshotFile(String name, long bytes, String stamp) {
     /** Smaller parts cost more switches between threads, and larger ones keep appends waiting for the disk. */
-    static final int PART_BYTES = 1 << 20;
+    static final int PART_BYTES = 512 << 10;
 
     private static final int END_BYTES = 4096;
     private static final Pattern NAME = Pattern.compile("image|(earlier-)?\\d{20}\\.seg");

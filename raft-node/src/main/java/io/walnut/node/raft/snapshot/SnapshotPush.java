@@ -22,7 +22,7 @@ public final class SnapshotPush {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotPush.class);
     private static final int OFFERS = 3;
     /** Each has one part in flight. Fewer leave the disks idle, and more lengthen the queue in which appends wait. */
-    private static final int FILES_AT_ONCE = 6;
+    private static final int FILES_AT_ONCE = 4;
 
     /** Keeps a leader from sending a damaged file without a pause until it is repaired. */
     private static final Duration AFTER_DAMAGE = Duration.ofSeconds(1);

@@ -50,7 +50,7 @@ class SnapshotTransferTest {
     @BeforeEach
     void takeASnapshot(@TempDir Path temporary) throws IOException {
         directory = temporary;
-        wal = Wal.open(directory.resolve("wal"), WalOptions.defaults().withSizes(8 << 20, 4 << 20, 16 << 20));
+        wal = Wal.open(directory.resolve("wal"), WalOptions.defaults().withSizes(4 << 20, 2 << 20, 8 << 20));
         store = new SnapshotStore(directory);
         store.open();
         for (int i = 0; i < SEGMENTS; i++) {
