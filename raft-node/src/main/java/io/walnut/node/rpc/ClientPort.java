@@ -12,6 +12,7 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.door.Door;
+import io.walnut.node.door.LowPriority;
 import io.walnut.node.door.PortThreads;
 import io.walnut.node.door.Visitor;
 import io.walnut.node.metrics.NodeMetrics;
@@ -49,7 +50,9 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     final int mostCalls;
     private final long mostBytes;
     private final Door door;
-    private final PortThreads lobby = new PortThreads("client-lobby", 1);
+    /** The threads for handshakes inherit its priority. */
+    private final PortThreads lobby = new PortThreads("client-lobby", 1, LowPriority.BACKGROUND::forThisThread);
+
     private final PortThreads threads;
     /** By remote and local address, which is all that gRPC tells of a socket. */
     private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
@@ -64,6 +67,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         this.mostBytes = mostBytes;
         this.door = new Door(guard, "client", "h2", limits.connections());
         this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
+        threads.group().forEach(loop -> loop.execute(() -> {})); // or the lobby would start them, with its priority
         metrics.gauge("walnut_connections_open", door::connections);
         metrics.gauge("walnut_connections_held_bytes", this::heldBytes);
     }

@@ -4,17 +4,15 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.walnut.node.LoweredThreads;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -127,12 +125,11 @@ class SnapshotInstallationTest {
     @Test
     @EnabledOnOs(OS.LINUX)
     void onlyTheThreadsOfTheTransferHaveALowPriority() throws Exception {
-        int usual = nice(Path.of("/proc/thread-self"));
-        assumeTrue(usual < 10, "the tests run at a low priority themselves");
+        Set<String> ofOtherTests = LoweredThreads.names();
         Set<String> lowered = ConcurrentHashMap.newKeySet();
         port = (call, next) -> {
             if (carriesFiles(call)) {
-                lowered.addAll(threadsBelow(usual));
+                lowered.addAll(assertDoesNotThrow(LoweredThreads::names));
             }
             return next.handle(call);
         };
@@ -141,33 +138,13 @@ class SnapshotInstallationTest {
         // A thread inherits the priority of the one that starts it, and a failover starts many.
         cluster.stop(cluster.awaitLeader());
         cluster.submit("at another leader");
-        lowered.addAll(threadsBelow(usual));
+        lowered.addAll(LoweredThreads.names());
 
+        List<String> transfer = List.of("snapshot-copy", "snapshot-send", "snapshot-rece", "peer-snapshot");
         assertThat(lowered)
-                .containsExactlyInAnyOrder("snapshot-copy", "snapshot-send", "snapshot-rece", "peer-snapshot");
-    }
-
-    /** Returns the first 13 letters of the names. Leaves out the threads for handshakes that other tests may have started. */
-    private static List<String> threadsBelow(int usual) {
-        List<String> names = new ArrayList<>();
-        for (File thread : new File("/proc/self/task").listFiles()) {
-            try {
-                int nice = nice(thread.toPath());
-                if (nice > usual && nice < 19) {
-                    names.add("%.13s"
-                            .formatted(Files.readString(thread.toPath().resolve("comm"))
-                                    .strip()));
-                }
-            } catch (IOException e) {
-                // It has ended.
-            }
-        }
-        return names;
-    }
-
-    private static int nice(Path thread) throws IOException {
-        String stat = Files.readString(thread.resolve("stat"));
-        return Integer.parseInt(stat.substring(stat.lastIndexOf(')')).split(" ", -1)[17]);
+                .containsAll(transfer)
+                .allMatch(
+                        name -> name.startsWith("snapshot-") || transfer.contains(name) || ofOtherTests.contains(name));
     }
 
     @Test
