@@ -94,10 +94,11 @@ class LiveCrashTest {
                 Wal.open(new SlowSync(storage, SYNC), Scenario.options().withBackgroundWork(BackgroundWork.THREADS))) {
             try (ExecutorService pool = Executors.newFixedThreadPool(THREADS)) {
                 List<Future<?>> writers = new ArrayList<>();
+                CountDownLatch staged = new CountDownLatch(THREADS);
                 for (int thread = 0; thread < THREADS; thread++) {
                     int number = thread;
                     writers.add(pool.submit(() -> {
-                        write(wal, number, acknowledged);
+                        write(wal, number, staged, acknowledged);
                         return null;
                     }));
                 }
@@ -119,7 +120,8 @@ class LiveCrashTest {
         System.out.printf("live crash images recovered: %d, of %d moments%n", images, moments.size());
     }
 
-    private static void write(Wal wal, int thread, Map<Key, Long> acknowledged) throws WalException {
+    private static void write(Wal wal, int thread, CountDownLatch staged, Map<Key, Long> acknowledged)
+            throws WalException, InterruptedException {
         Random random = new Random(SEED * 31 + thread);
         for (int number = 0; number < BATCHES_EACH; number++) {
             Key key = new Key(thread, number);
@@ -131,7 +133,12 @@ class LiveCrashTest {
                         ByteBuffer.wrap(new Piece(key, i, count).encode().getBytes(StandardCharsets.UTF_8)));
             }
             long lsn;
-            if (random.nextBoolean()) {
+            if (number == 0) { // on a busy machine, the threads might otherwise never overlap
+                lsn = wal.stage(batch);
+                staged.countDown();
+                assertThat(staged.await(DEADLINE_SECONDS, TimeUnit.SECONDS)).isTrue();
+                wal.awaitDurable(lsn + count - 1);
+            } else if (random.nextBoolean()) {
                 lsn = wal.append(batch);
             } else {
                 lsn = wal.enqueue(batch);
