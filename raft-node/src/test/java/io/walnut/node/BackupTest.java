@@ -357,7 +357,8 @@ class BackupTest {
     @Test
     void badInputChangesNothing() {
         String at = "--endpoints=" + source.endpoints();
-        assertThat(run(1, "backup", "verify", backups)).contains("has no backups");
+        assertThat(run(1, "backup", "verify", directory)).contains("has no backups");
+        assertThat(run(1, "backup", "verify", backups)).contains("does not exist");
         assertThat(run(2, "backup", "prune", backups, "--keep=0")).contains("expected 1 or more");
         assertThat(run(1, "backup", "ls", backups)).contains("does not exist");
         assertThat(run(1, "backup", "prune", backups, "--keep=1")).contains("does not exist");

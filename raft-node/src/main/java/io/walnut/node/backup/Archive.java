@@ -60,6 +60,7 @@ record Archive(Location location, InstantSource clock) implements AutoCloseable 
 
     /** Returns the backup with this id, or all if it is null. Fails if there is none. */
     List<BackupId> find(@Nullable String id) throws IOException {
+        location.requireExists();
         List<BackupId> found = ids().stream()
                 .filter(one -> id == null || one.toString().equals(id))
                 .toList();
