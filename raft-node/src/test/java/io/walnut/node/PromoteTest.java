@@ -106,7 +106,7 @@ class PromoteTest {
             Members.await(
                     "several elections",
                     () -> votesAsked.get() >= 6 || members.health(2).ready());
-            assertThat(members.health(2).reason()).contains("waits for the promoted records");
+            assertThat(members.health(2).reason()).contains("waits for the promoted or restored records");
             assertThat(walnut.status(members.endpoint(2)).term()).isZero();
             assertThat(walnut.status(members.endpoint(3)).term()).isZero();
 

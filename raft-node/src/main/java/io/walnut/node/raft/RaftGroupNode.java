@@ -221,7 +221,8 @@ public final class RaftGroupNode implements AutoCloseable {
 
     private List<String> troubles(DivisionInfo info) {
         if (applied.index() < 0 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
-            return List.of("this node waits for the promoted records; a member that has them must be running");
+            return List.of(
+                    "this node waits for the promoted or restored records; a member that has them must be running");
         }
         Optional<String> late = info.getLeaderId() == null ? Optional.empty() : stale().map(why -> "this node " + why);
         return Stream.concat(
