@@ -147,6 +147,20 @@ class MembershipTest {
     }
 
     @Test
+    void commandsDoNotBelieveAnEmptyNodeThatKnowsOnlyFormerMembers() throws Exception {
+        keys.put("cluster.peers", address("n1"));
+        start("n1");
+        awaitReady();
+        keys.putAll(Map.of("cluster.peers", address("n2") + "," + address("gone"), "cluster.join", "always"));
+        start("n2");
+
+        for (String command : List.of("cluster status", "explain recovery-plan", "cluster hash", "cluster snapshot")) {
+            String[] arguments = (command + " --endpoints " + endpoint("n2") + "," + endpoint("n1")).split(" ", -1);
+            await(command, () -> Main.commandLine().execute(arguments) == ExitCode.OK);
+        }
+    }
+
+    @Test
     void aDirectoryThatWasUsedAloneIsRefusedInACluster() throws Exception {
         keys.put("cluster.peers", address("n3"));
         start("n3");

@@ -87,8 +87,8 @@ public final class AlarmCommand implements Runnable {
         }
 
         /** Finds a leader of which the first node does not know, for example because that node was removed. */
-        private static Optional<String> leaderAddress(Walnut walnut) {
-            ClusterStatus status = MemberSurvey.currentStatus(walnut);
+        private Optional<String> leaderAddress(Walnut walnut) {
+            ClusterStatus status = MemberSurvey.currentStatus(walnut, client.endpoints);
             return status.members().stream()
                     .filter(member -> member.id().equals(status.leaderId()))
                     .map(ClusterStatus.Member::clientAddress)

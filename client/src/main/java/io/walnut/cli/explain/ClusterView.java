@@ -70,6 +70,14 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
                 .orElse(0);
     }
 
+    /** Returns the members that answer with an empty log, although the cluster has one. */
+    List<String> empty() {
+        return answers.values().stream()
+                .filter(member -> member.walDurableLsn() == 0 && committed() > 0)
+                .map(ClusterStatus::nodeId)
+                .toList();
+    }
+
     /** Returns everything that is wrong with a member. */
     public List<String> troubles(String id) {
         List<String> troubles = diskTroubles(id);

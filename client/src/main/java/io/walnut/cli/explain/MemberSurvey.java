@@ -39,15 +39,28 @@ public final class MemberSurvey {
         return survey;
     }
 
-    /** Returns the answer of the first node that has answered. */
+    /**
+     * Returns the first answer that names a leader, or else the most recent one. A node that was removed, or has lost its disk, may
+     * name only former members. The first node that has answered decides which cluster is meant.
+     */
     public Optional<ClusterStatus> anyAnswer() {
-        return answersByAddress.values().stream().findFirst();
+        return answersByAddress.values().stream().reduce((best, next) -> knowsMore(next, best) ? next : best);
+    }
+
+    private static boolean knowsMore(ClusterStatus node, ClusterStatus other) {
+        return node.clusterId().equals(other.clusterId())
+                && other.leaderId().isEmpty()
+                && (!node.leaderId().isEmpty() || node.commitIndex() > other.commitIndex());
     }
 
     /** Returns the status of some node, or of the leader if that node knows none: it may no longer be a member. */
-    public static ClusterStatus currentStatus(Walnut walnut) {
+    public static ClusterStatus currentStatus(Walnut walnut, String endpoints) {
         ClusterStatus first = walnut.status();
-        return first.leaderId().isEmpty() ? new MemberSurvey(walnut).leaderOr(first) : first;
+        if (!first.leaderId().isEmpty()) {
+            return first;
+        }
+        MemberSurvey survey = of(walnut, endpoints);
+        return survey.leaderOr(survey.anyAnswer().orElse(first));
     }
 
     /** Asks the members that {@code first} names, and prefers a leader's answer, because the first may be out of date. */

@@ -37,7 +37,11 @@ public final class Plans {
     }
 
     private static String ifGone(ClusterView now, String id) {
-        if (now.voters().stream().filter(now.answers()::containsKey).count() < now.majority()) {
+        if (now.voters().stream()
+                        .filter(voter ->
+                                now.answers().containsKey(voter) && !now.empty().contains(voter))
+                        .count()
+                < now.majority()) {
             return "if a majority is gone for good, run 'walnut backup create --allow-stale' and 'walnut restore'";
         }
         return now.voters().contains(id)

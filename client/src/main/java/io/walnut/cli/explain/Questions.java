@@ -31,10 +31,7 @@ public final class Questions {
         if (leader.isPresent()) {
             return new Answer(true, leads(leader.get()), reasons);
         }
-        List<String> empty = now.answers().values().stream()
-                .filter(member -> member.walDurableLsn() == 0 && now.committed() > 0)
-                .map(ClusterStatus::nodeId)
-                .toList();
+        List<String> empty = now.empty();
         if (now.voters().stream().filter(id -> !empty.contains(id)).count() < now.majority()) {
             return new Answer(
                     false,
@@ -147,7 +144,8 @@ public final class Questions {
         ClusterStatus earlier = before.answers().getOrDefault(id, member);
         String cause;
         if (member.leaderId().isEmpty()) {
-            cause = "it hears no leader; check the network to its peer port";
+            cause =
+                    "it hears no leader; check the network to its peer port, and that no member has revoked its certificate";
         } else if (member.walDurableLsn() >= before.committed()) {
             cause = "it has stored them and is still applying them, as after a start or during a snapshot";
         } else if (member.storageFull() || member.storageSlow()) {

@@ -15,7 +15,7 @@ public final class MemberAddresses {
 
     /** Returns addresses by member id. One of {@code endpoints} is preferred, because an advertised one may not work from here. */
     public static Map<String, String> of(Walnut walnut, String endpoints) {
-        ClusterStatus cluster = MemberSurvey.currentStatus(walnut);
+        ClusterStatus cluster = MemberSurvey.currentStatus(walnut, endpoints);
         Map<String, String> addresses = new TreeMap<>();
         cluster.members().forEach(member -> addresses.put(member.id(), member.clientAddress()));
         Map<String, CompletableFuture<Optional<ClusterStatus>>> asked = new LinkedHashMap<>();

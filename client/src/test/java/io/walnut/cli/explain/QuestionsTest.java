@@ -66,9 +66,12 @@ class QuestionsTest {
         var twoGone = new ClusterView(Map.of("n1", first), Map.of("n2", "?", "n3", "?"));
 
         assertThat(Plans.recovery(oneGone, oneGone).toString()).contains("cluster replace");
-        assertThat(Plans.recovery(twoGone, twoGone).toString())
-                .contains("walnut restore")
-                .doesNotContain("cluster replace");
+        var oneEmpty = new ClusterView(Map.of("n1", first, "n2", member("n2", "", 0, 0, 0, false)), Map.of("n3", "?"));
+        for (ClusterView view : List.of(twoGone, oneEmpty)) {
+            assertThat(Plans.recovery(view, view).toString())
+                    .contains("walnut restore")
+                    .doesNotContain("cluster replace");
+        }
     }
 
     @Test

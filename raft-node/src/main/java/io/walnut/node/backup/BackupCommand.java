@@ -108,7 +108,7 @@ public final class BackupCommand implements Runnable {
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
             try (Walnut walnut = client.connect(terminal);
                     BackupRun run = new BackupRun(archive, full)) {
-                Backup backup = sources.withSnapshot(walnut, run.lastNode(), allowStale, run::store);
+                Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, run::store);
                 Map<String, @Nullable Object> row =
                         row(BackupId.parse(backup.id()).orElseThrow(), backup);
                 row.put("copied_bytes", run.copiedBytes());

@@ -103,7 +103,7 @@ public final class CloneCommand implements Callable<Integer>, WalnutCli.ClusterV
         }
         Map<String, @Nullable Object> result;
         try (Walnut walnut = client.connect(terminal)) {
-            result = sources.withSnapshot(walnut, "", false, snapshot -> create(snapshot, cluster));
+            result = sources.withSnapshot(walnut, client.endpoints, "", false, snapshot -> create(snapshot, cluster));
         }
         client.output().print(terminal, result);
         return ExitCode.OK;

@@ -40,7 +40,7 @@ public final class SnapshotCommand implements Callable<Integer>, WalnutCli.Clust
         List<Map<String, @Nullable Object>> rows = new ArrayList<>();
         WalnutException failure = null;
         try (Walnut walnut = client.connect(terminal)) {
-            for (Sources.Source node : sources.list(walnut, "")) {
+            for (Sources.Source node : sources.list(walnut, client.endpoints, "")) {
                 Map<String, @Nullable Object> row = new LinkedHashMap<>();
                 row.put("node", node.id());
                 long begin = System.nanoTime();

@@ -40,11 +40,11 @@ final class Sources {
     record Source(String id, String address) {}
 
     /** Returns the preferred node first, and the leader last, because it has the most to do. */
-    List<Source> list(Walnut walnut, String preferred) {
+    List<Source> list(Walnut walnut, String endpoints, String preferred) {
         if (node != null && node.contains(":")) {
             return List.of(new Source(node, node));
         }
-        ClusterStatus status = MemberSurvey.currentStatus(walnut);
+        ClusterStatus status = MemberSurvey.currentStatus(walnut, endpoints);
         List<Source> found = status.members().stream()
                 .filter(member -> node == null || node.equals(member.id()))
                 .map(member -> new Source(member.id(), member.clientAddress()))
@@ -63,10 +63,10 @@ final class Sources {
     }
 
     /** Does the work with the snapshot of the first node with which it succeeds. If there is none, damage is the failure that counts. */
-    <T> T withSnapshot(Walnut walnut, String preferred, boolean allowStale, Work<T> work)
+    <T> T withSnapshot(Walnut walnut, String endpoints, String preferred, boolean allowStale, Work<T> work)
             throws IOException, InterruptedException {
         Exception damage = null;
-        for (Iterator<Source> sources = list(walnut, preferred).iterator(); ; ) {
+        for (Iterator<Source> sources = list(walnut, endpoints, preferred).iterator(); ; ) {
             Source source = sources.next();
             try (RemoteSnapshot snapshot = new RemoteSnapshot(walnut.admin(), source.address, allowStale)) {
                 return work.with(snapshot);
