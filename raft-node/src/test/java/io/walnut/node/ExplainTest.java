@@ -31,7 +31,9 @@ class ExplainTest {
             Members.await(
                     "all disks are measured",
                     () -> view(walnut, members).answers().values().stream()
-                            .allMatch(member -> member.disk().isPresent()));
+                            .allMatch(member -> member.disk()
+                                    .filter(disk -> disk.walBytes() > 0)
+                                    .isPresent()));
             assertThat(Questions.disk(view(walnut, members)).reasons().toString())
                     .contains("n1 has 16.0 MiB in segments", "log 'older' keeps the oldest", "the cleaner shrinks");
             walnut.trim("older", 1);
