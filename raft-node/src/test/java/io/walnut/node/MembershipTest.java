@@ -158,6 +158,9 @@ class MembershipTest {
             String[] arguments = (command + " --endpoints " + endpoint("n2") + "," + endpoint("n1")).split(" ", -1);
             await(command, () -> Main.commandLine().execute(arguments) == ExitCode.OK);
         }
+        assertThat(Main.commandLine().execute("alarm", "ls", "--endpoints", endpoint("n2")))
+                .as("without a leader")
+                .isEqualTo(ExitCode.NOT_OK);
     }
 
     @Test

@@ -48,7 +48,10 @@ public final class AlarmCommand implements Runnable {
     @Command(
             name = "ls",
             mixinStandardHelpOptions = true,
-            description = {"List the alarms of all members, with what to do.", "Exit code 8: an alarm is active."})
+            description = {
+                "List the alarms of all members, with what to do.",
+                "Exit code 8: an alarm is active, or there is no leader."
+            })
     static final class Ls implements Callable<Integer>, PrintingCommand {
         private final Terminal terminal;
 
@@ -81,6 +84,7 @@ public final class AlarmCommand implements Runnable {
                     terminal.err()
                             .println(
                                     "walnut: this node knows no leader, so the list may be out of date; run 'walnut explain why-not-leader'");
+                    return ExitCode.NOT_OK;
                 }
                 return alarms.stream().allMatch(Alarms.Alarm::cleared) ? ExitCode.OK : ExitCode.NOT_OK;
             }
