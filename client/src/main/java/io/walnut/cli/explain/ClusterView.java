@@ -96,7 +96,7 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
                 .findAny()
                 .map(
                         member -> id
-                                + " has the alarm 'security', and does not start with a wrong certificate or access file; run 'walnut config validate' on its machine");
+                                + " has the alarm 'security'; see 'walnut alarm ls'. If its own certificate or access file is wrong, it will not start again; 'walnut config validate' on its machine tells");
     }
 
     List<String> diskTroubles(String id) {
