@@ -35,6 +35,11 @@ public final class Commands {
      *     quotes what it printed
      */
     public static String run(List<String> command, String input) throws IOException {
+        return run(command, input, TIMEOUT_SECONDS);
+    }
+
+    /** Like {@link #run(List, String)}, with another time limit. */
+    static String run(List<String> command, String input, long limitSeconds) throws IOException {
         String name = String.join(" ", command);
         // A file and not a pipe, which a process that the program leaves behind could keep open for ever.
         Path output = Files.createTempFile("walnut-chaos-", ".out");
@@ -47,8 +52,8 @@ public final class Commands {
             try (OutputStream in = process.getOutputStream()) {
                 in.write(input.getBytes(StandardCharsets.UTF_8));
             }
-            if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                throw new IOException(name + ": still running after " + TIMEOUT_SECONDS + " s");
+            if (!process.waitFor(limitSeconds, TimeUnit.SECONDS)) {
+                throw new IOException(name + ": still running after " + limitSeconds + " s");
             }
             String printed = Files.readString(output).strip();
             if (process.exitValue() != 0) {

@@ -16,6 +16,9 @@ public final class ContainerImage {
     private static final List<String> VARIABLES =
             List.of("TESTCONTAINERS_RYUK_DISABLED", "TESTCONTAINERS_CHECKS_DISABLE");
 
+    /** The first build on a machine also makes the base image. */
+    private static final long BUILD_SECONDS = 240;
+
     private ContainerImage() {}
 
     /**
@@ -60,7 +63,8 @@ public final class ContainerImage {
         if (deploy == null) {
             throw new IOException("no deploy/docker/build-image.sh in this directory or above");
         }
-        Commands.run(deploy.resolve("docker/build-image.sh").toString(), "--no-aot-cache", NAME, "walnut-base:local");
+        String script = deploy.resolve("docker/build-image.sh").toString();
+        Commands.run(List.of(script, "--no-aot-cache", NAME, "walnut-base:local"), "", BUILD_SECONDS);
     }
 
     private static boolean hasDistribution(Path deploy) {
