@@ -37,11 +37,10 @@ public final class Plans {
     }
 
     private static String ifGone(ClusterView now, String id) {
-        if (now.voters().stream()
-                        .filter(voter ->
-                                now.answers().containsKey(voter) && !now.empty().contains(voter))
-                        .count()
-                < now.majority()) {
+        List<String> withData = new ArrayList<>(now.voters());
+        withData.retainAll(now.answers().keySet());
+        withData.removeAll(now.empty());
+        if (withData.size() < now.majority()) {
             return "if a majority is gone for good, run 'walnut backup create --allow-stale' and 'walnut restore'";
         }
         return now.voters().contains(id)
