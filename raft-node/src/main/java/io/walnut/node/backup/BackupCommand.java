@@ -43,7 +43,7 @@ import picocli.CommandLine.Spec;
 public final class BackupCommand implements Runnable {
     static final String LOCATION =
             "A directory, or s3://BUCKET/PREFIX. S3 needs the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,"
-                    + " and AWS_REGION or AWS_ENDPOINT_URL.";
+                    + " and AWS_REGION or AWS_ENDPOINT_URL. AWS_CA_BUNDLE names the CA of a private store.";
 
     private final Terminal terminal;
 

@@ -8,6 +8,7 @@ import com.github.davidmoten.aws.lw.client.Request;
 import com.github.davidmoten.aws.lw.client.Response;
 import com.github.davidmoten.aws.lw.client.ResponseInputStream;
 import com.github.davidmoten.aws.lw.client.xml.XmlElement;
+import com.google.common.base.Throwables;
 import io.walnut.pem.Pem;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -19,17 +20,27 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
 /** Stores objects in a bucket. Connects to its one endpoint and nowhere else: credentials come from variables or files. */
@@ -40,10 +51,15 @@ final class S3Location implements Location {
     private static final Duration REQUEST = Duration.ofMinutes(2);
     private static final int ATTEMPTS = 5;
     private static final int MOST_PAGES = 10_000;
+    private static final String CA_BUNDLE = "AWS_CA_BUNDLE";
+
+    /** Includes 400 and 403, with which stores also report idle connections and throttling. */
+    private static final Set<Integer> RETRIED_STATUSES = Set.of(400, 403, 408, 429, 500, 502, 503, 504, 509);
 
     private final String text;
     private final String bucket;
     private final String prefix;
+    private final String endpointVariable;
     private final HttpClient http;
     private final Client client;
 
@@ -55,29 +71,56 @@ final class S3Location implements Location {
         }
         Credentials credentials = credentials(variables);
         Optional<String> region = value(variables, "AWS_REGION");
-        String endpoint = value(variables, "AWS_ENDPOINT_URL")
+        this.endpointVariable =
+                value(variables, "AWS_ENDPOINT_URL_S3").isPresent() ? "AWS_ENDPOINT_URL_S3" : "AWS_ENDPOINT_URL";
+        String endpoint = value(variables, endpointVariable)
                 .or(() -> region.map(name -> "https://s3." + name + ".amazonaws.com"))
                 .orElseThrow(() -> new IllegalArgumentException(
                         "set AWS_REGION for Amazon S3, or AWS_ENDPOINT_URL for another store"));
         if (!endpoint.matches("https?://([A-Za-z0-9.-]+|\\[[0-9a-fA-F:]+])(:\\d{1,5})?/?")) {
             throw new IllegalArgumentException(
-                    "AWS_ENDPOINT_URL must look like https://HOST:PORT, and AWS_REGION like eu-west-1");
+                    endpointVariable + " must look like https://HOST:PORT, and AWS_REGION like eu-west-1");
         }
         this.text = text;
         // The signature covers the header Host, in which the JDK leaves out a default port.
         this.bucket = endpoint.replaceFirst("/$", "").replaceFirst(endpoint.startsWith("https") ? ":443$" : ":80$", "")
                 + "/" + parts.group(1);
         this.prefix = (parts.group(2) + "/").substring(1);
-        this.http = HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1)
-                .connectTimeout(CONNECT)
-                .build();
+        HttpClient.Builder connections =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(CONNECT);
+        String caBundle = variables.getOrDefault(CA_BUNDLE, "");
+        if (!caBundle.isEmpty() && endpoint.startsWith("https")) {
+            connections.sslContext(trusting(Path.of(caBundle)));
+        }
+        this.http = connections.build();
         this.client = Client.s3()
                 .region(region.orElse("us-east-1"))
                 .credentials(credentials)
                 .retryMaxAttempts(ATTEMPTS)
+                .retryStatusCodes(RETRIED_STATUSES)
+                .retryException(failure -> (failure instanceof IOException || failure instanceof UncheckedIOException)
+                        && !isBadCertificate(failure)
+                        && !Thread.currentThread().isInterrupted())
                 .httpClient((url, method, headers, body, _, _) -> exchange(url, method, headers, body))
                 .build();
+    }
+
+    /** Trusts the certificates in the file instead of those of the JDK, as the AWS command line does. */
+    private static SSLContext trusting(Path bundle) throws IOException {
+        try {
+            KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+            trusted.load(null, null);
+            for (X509Certificate certificate : Pem.certificates(bundle)) {
+                trusted.setCertificateEntry("ca-" + trusted.size(), certificate);
+            }
+            TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            trust.init(trusted);
+            SSLContext context = SSLContext.getInstance("TLS");
+            context.init(null, trust.getTrustManagers(), null);
+            return context;
+        } catch (IOException | GeneralSecurityException e) {
+            throw new IOException("cannot use " + CA_BUNDLE + ": " + e.getMessage(), e);
+        }
     }
 
     private static Credentials credentials(Map<String, String> variables) throws IOException {
@@ -104,7 +147,20 @@ final class S3Location implements Location {
 
     @Override
     public void put(String folder, String name, byte[] bytes) throws IOException {
-        check(send(object(folder, name).method(HttpMethod.PUT).requestBody(bytes)));
+        check(send(object(folder, name)
+                .method(HttpMethod.PUT)
+                .header("Content-MD5", md5(bytes))
+                .requestBody(bytes)));
+    }
+
+    /** Object Lock requires a checksum with each upload. More stores support this one than the x-amz-checksum headers. */
+    private static String md5(byte[] bytes) throws IOException {
+        try {
+            return Base64.getEncoder()
+                    .encodeToString(MessageDigest.getInstance("MD5").digest(bytes));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IOException("uploads to S3 need MD5; enable it in the JDK's security configuration", e);
+        }
     }
 
     @Override
@@ -135,7 +191,7 @@ final class S3Location implements Location {
                 }
                 token = page.content("NextContinuationToken");
             } catch (RuntimeException e) {
-                throw new IOException(bucket + " did not answer with a list of objects; check AWS_ENDPOINT_URL", e);
+                throw new IOException(bucket + " did not answer with a list of objects; check " + endpointVariable, e);
             }
         }
         throw new IOException("the list of " + text + " has more than " + MOST_PAGES + " pages");
@@ -157,11 +213,28 @@ final class S3Location implements Location {
         try {
             return request.response();
         } catch (MaxAttemptsExceededException | UncheckedIOException e) {
+            if (isBadCertificate(e)) {
+                throw new IOException(
+                        "the certificate of " + bucket + " is not trusted: "
+                                + Throwables.getRootCause(e).getMessage()
+                                + "; check the host name, and set " + CA_BUNDLE + " to a PEM file with the store's CA",
+                        e);
+            }
             throw new IOException(
                     "no answer from " + bucket + ": "
                             + Objects.requireNonNullElse(e.getCause(), e).getMessage(),
                     e);
+        } catch (RuntimeException e) {
+            if (e.getCause() instanceof InterruptedException) { // during the library's pause between two attempts
+                Thread.currentThread().interrupt();
+                throw new InterruptedIOException("interrupted");
+            }
+            throw e;
         }
+    }
+
+    private static boolean isBadCertificate(Throwable failure) {
+        return Throwables.getCausalChain(failure).stream().anyMatch(CertificateException.class::isInstance);
     }
 
     private void check(Response response) throws IOException {

@@ -1,5 +1,15 @@
 package io.walnut.node.backup;
 
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.KeyManagerFactory;
+import java.util.Base64;
+import java.util.Arrays;
+import java.security.cert.X509Certificate;
+import java.security.KeyStore;
+import java.nio.file.Path;
+import io.walnut.pem.Pem;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
@@ -23,6 +33,7 @@ import java.util.stream.Stream;
 
 /** The bucket "bucket" on loopback. Checks signatures of version 4, and lists two objects per page. One thread serves it. */
 final class LocalS3 implements AutoCloseable {
+    private static final InetSocketAddress ANY_PORT = new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0);
     private static final String SECRET = "a/secret+key";
     private static final Pattern AUTHORIZATION =
             Pattern.compile("AWS4-HMAC-SHA256 Credential=id/(\\S+), ?SignedHeaders=(\\S+), ?Signature=(\\w+)");
@@ -30,11 +41,38 @@ final class LocalS3 implements AutoCloseable {
     /** The statuses with which the next requests fail; 0 closes the connection. */
     final Queue<Integer> failures = new ConcurrentLinkedQueue<>();
 
+    /** Whether uploads need a checksum, as in a bucket with a default retention period. */
+    volatile boolean objectLock;
+
     private final NavigableMap<String, byte[]> objects = new TreeMap<>();
-    private final HttpServer server =
-            HttpServer.create(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0), 0);
+    private final HttpServer server;
 
     LocalS3() throws IOException {
+        this(HttpServer.create(ANY_PORT, 0));
+    }
+
+    /** Serves HTTPS with the files tls.crt and tls.key of a directory. */
+    static LocalS3 withTls(Path identity) throws Exception {
+        X509Certificate certificate =
+                Pem.certificates(identity.resolve(Pem.CERTIFICATE_FILE)).getFirst();
+        KeyStore store = KeyStore.getInstance("JKS");
+        store.load(null, null);
+        store.setKeyEntry(
+                "store",
+                Pem.privateKey(identity.resolve(Pem.KEY_FILE), certificate),
+                new char[0],
+                new X509Certificate[] {certificate});
+        KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
+        keys.init(store, new char[0]);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keys.getKeyManagers(), null, null);
+        HttpsServer server = HttpsServer.create(ANY_PORT, 0);
+        server.setHttpsConfigurator(new HttpsConfigurator(context));
+        return new LocalS3(server);
+    }
+
+    private LocalS3(HttpServer server) {
+        this.server = server;
         server.createContext("/", exchange -> {
             try (exchange) {
                 serve(exchange);
@@ -43,10 +81,15 @@ final class LocalS3 implements AutoCloseable {
         server.start();
     }
 
+    String endpoint() {
+        return (server instanceof HttpsServer ? "https" : "http") + "://127.0.0.1:"
+                + server.getAddress().getPort();
+    }
+
     Map<String, String> variables() {
         return new HashMap<>(Map.of(
                 "AWS_ENDPOINT_URL",
-                "http://127.0.0.1:" + server.getAddress().getPort(),
+                endpoint(),
                 "AWS_ACCESS_KEY_ID",
                 "id",
                 "AWS_SECRET_ACCESS_KEY",
@@ -70,8 +113,7 @@ final class LocalS3 implements AutoCloseable {
         } else if (key.isEmpty()) {
             answer(exchange, 200, list(query(exchange)).getBytes(UTF_8));
         } else if (exchange.getRequestMethod().equals("PUT")) {
-            objects.put(key, body);
-            exchange.sendResponseHeaders(200, -1);
+            put(exchange, key, body);
         } else if (exchange.getRequestMethod().equals("DELETE")) {
             objects.remove(key);
             exchange.sendResponseHeaders(204, -1);
@@ -79,6 +121,22 @@ final class LocalS3 implements AutoCloseable {
             answer(exchange, 200, objects.get(key));
         } else {
             error(exchange, 404, "NoSuchKey");
+        }
+    }
+
+    @SuppressWarnings("deprecation") // S3 prescribes MD5
+    private void put(HttpExchange exchange, String key, byte[] body) throws IOException {
+        String md5 = exchange.getRequestHeaders().getFirst("Content-MD5");
+        if (md5 == null && objectLock) {
+            error(exchange, 400, "InvalidRequest");
+        } else if (md5 != null
+                && !Arrays.equals(
+                        Base64.getDecoder().decode(md5),
+                        Hashing.md5().hashBytes(body).asBytes())) {
+            error(exchange, 400, "BadDigest");
+        } else {
+            objects.put(key, body);
+            exchange.sendResponseHeaders(200, -1);
         }
     }
 

@@ -3,9 +3,11 @@ package io.walnut.node.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.certs.DevAuthority;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
@@ -47,6 +49,77 @@ class LocationTest {
             assertThat(location.get("f", "a")).contains(BYTES);
             s3.failures.add(307);
             assertThatThrownBy(() -> location.get("f", "a")).hasMessageContaining("answered 307");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {408, 429, 500, 502, 503, 504})
+    void aTemporaryErrorOfTheStoreIsRetried(int status) throws IOException {
+        try (LocalS3 s3 = new LocalS3();
+                Location location = Location.of("s3://bucket", s3.variables())) {
+            s3.failures.add(status);
+            location.put("f", "a", BYTES);
+            assertThat(location.get("f", "a")).contains(BYTES);
+        }
+    }
+
+    @Test
+    void aBucketWithObjectLockAcceptsUploads() throws IOException {
+        try (LocalS3 s3 = new LocalS3();
+                Location location = Location.of("s3://bucket", s3.variables())) {
+            s3.objectLock = true;
+            location.put("f", "a", BYTES);
+            assertThat(location.get("f", "a")).contains(BYTES);
+        }
+    }
+
+    @Test
+    void theEndpointForS3TakesPrecedenceOverTheGeneralOne() throws IOException {
+        try (LocalS3 general = new LocalS3();
+                LocalS3 specific = new LocalS3()) {
+            Map<String, String> variables = general.variables();
+            variables.put("AWS_ENDPOINT_URL_S3", specific.endpoint());
+            try (Location location = Location.of("s3://bucket", variables)) {
+                location.put("f", "specific", BYTES);
+            }
+            variables.put("AWS_ENDPOINT_URL_S3", "");
+            try (Location location = Location.of("s3://bucket", variables)) {
+                location.put("f", "general", BYTES);
+                assertThat(location.list("f")).containsExactly("general");
+            }
+            try (Location location = Location.of("s3://bucket", specific.variables())) {
+                assertThat(location.list("f")).containsExactly("specific");
+            }
+            variables.put("AWS_ENDPOINT_URL_S3", "127.0.0.1");
+            assertThatThrownBy(() -> Location.of("s3://bucket", variables))
+                    .hasMessageStartingWith("AWS_ENDPOINT_URL_S3 must look like");
+        }
+    }
+
+    @Test
+    void aPrivateCaIsTrustedOnlyIfItIsInTheBundle(@TempDir Path directory) throws Exception {
+        Path identity = DevAuthority.at(directory.resolve("ours"))
+                .issue(directory.resolve("store"), "node:store", DevAuthority.LOOPBACK);
+
+        DevAuthority _ = DevAuthority.at(directory.resolve("other"));
+        Path bundle = Files.copy(directory.resolve("other/ca.crt"), directory.resolve("bundle.pem"));
+        try (LocalS3 s3 = LocalS3.withTls(identity)) {
+            Map<String, String> variables = s3.variables();
+            for (String untrusting : List.of("", bundle.toString())) {
+                variables.put("AWS_CA_BUNDLE", untrusting);
+                try (Location location = Location.of("s3://bucket", variables)) {
+                    assertThatThrownBy(() -> location.list("f"))
+                            .hasMessageContainingAll("is not trusted", "set AWS_CA_BUNDLE");
+                }
+            }
+            Files.writeString(bundle, Files.readString(directory.resolve("ours/ca.crt")), StandardOpenOption.APPEND);
+            try (Location location = Location.of("s3://bucket", variables)) {
+                location.put("f", "a", BYTES);
+                assertThat(location.get("f", "a")).contains(BYTES);
+            }
+            Files.delete(bundle);
+            assertThatThrownBy(() -> Location.of("s3://bucket", variables))
+                    .hasMessageContainingAll("AWS_CA_BUNDLE", "does not exist");
         }
     }
 
