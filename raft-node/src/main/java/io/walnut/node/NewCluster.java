@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -84,6 +85,7 @@ final class NewCluster {
 
     private Map<String, String> keys(Path directory, String clusterId, List<PeerConfig> members, PeerConfig member) {
         Map<String, String> keys = new LinkedHashMap<>();
+        keys.put("config.version", "2");
         keys.put("cluster.id", clusterId);
         keys.put("cluster.peers", peers);
         keys.put("node.id", member.id());
@@ -93,6 +95,8 @@ final class NewCluster {
         keys.put("node.data-dir", directory + (firstOnItsMachine ? "" : "-" + member.id()));
         if (machine(member).equals(LOOPBACK)) {
             keys.put("node.bind-host", member.peer().host());
+        } else if (!usesTls()) {
+            keys.put("tls.allow-plaintext", "true");
         }
         keys.put("client.port", Integer.toString(member.client().port()));
         keys.put(
@@ -100,6 +104,11 @@ final class NewCluster {
                 Integer.toString(Math.max(member.peer().port(), member.client().port()) + 1));
         keys.putAll(settings);
         return keys;
+    }
+
+    private boolean usesTls() {
+        return Stream.of("tls.dir", "tls.ca", "tls.cert", "tls.key")
+                .anyMatch(key -> !settings.getOrDefault(key, "none").equals("none"));
     }
 
     private static String machine(PeerConfig member) {
@@ -137,6 +146,13 @@ final class NewCluster {
                     .getErr()
                     .println(
                             "walnut: access.file is not set, so every client of the CA may do everything with logs; add it to each file to keep rights apart");
+        }
+        if (first.security().exposed()) {
+            spec.commandLine()
+                    .getErr()
+                    .println(
+                            "walnut: the files set tls.allow-plaintext, so anyone who reaches a port can read, change or"
+                                    + " delete any log; replace it with tls.dir to use TLS");
         }
         if (form.output() != Output.TABLE) {
             Map<String, Object> fields = new TreeMap<>(further);

@@ -152,10 +152,11 @@ final class Settings {
             integer(1, 1_000_000),
             "most appends per second that the leader traces at the request of clients");
 
-    /** Keys that the first release did not know. A configuration with one of them was not written for it. */
+    /**
+     * Keys that the first release did not know. A configuration with one of them was not written for it. The keys for changes of
+     * membership are left out, because operators must add them to existing files, and the node must still start afterwards.
+     */
     static final List<Setting<?>> ADDED_LATER = List.of(
-            JOIN,
-            OVERRIDE_ADDRESSES,
             CONSOLE,
             HTTP_HOSTS,
             CLIENT_BYTES,

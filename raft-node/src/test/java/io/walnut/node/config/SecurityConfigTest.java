@@ -22,6 +22,7 @@ class SecurityConfigTest {
     @ParameterizedTest
     @CsvSource({
         "wal.segment-size=16MiB, true",
+        "cluster.join=always, true",
         "config.version=2 tls.allow-plaintext=True, true",
         "config.version=2 node.bind-host=localhost, false",
         "config.version=2 tls.dir=tls, false",
