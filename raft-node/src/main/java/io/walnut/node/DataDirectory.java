@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The node's data directory. While it is open, no other process can open it. */
 final class DataDirectory implements AutoCloseable {
-    private static final String LOCK_FILE = "node.lock";
+    static final String LOCK_FILE = "node.lock";
     private static final int MAX_OWNER_BYTES = 64;
 
     private final Path directory;

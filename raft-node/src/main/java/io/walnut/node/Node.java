@@ -19,6 +19,7 @@ import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
 import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
+import io.walnut.node.security.OwnerOnly;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -26,6 +27,7 @@ import java.net.NetworkInterface;
 import java.net.ServerSocket;
 import java.net.SocketException;
 import java.net.UnknownHostException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -118,6 +120,9 @@ public final class Node implements AutoCloseable {
         Deque<AutoCloseable> opened = new ArrayDeque<>();
         try {
             DataDirectory directory = opened(opened, DataDirectory.open(config.dataDir()));
+            // The data directory may be a volume that others can read, and no launcher sets the umask for embedded
+            // logs.
+            Files.createDirectories(directory.raft(), OwnerOnly.directory(directory.raft()));
             NodeMetrics metrics = new NodeMetrics(opened(opened, NodeTracing.start(config)));
             Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system()));
             RaftOptions raft =

@@ -8,6 +8,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.Promotion;
 import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.security.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -48,8 +49,11 @@ final class PromoteCommand implements Callable<Integer> {
                 Node.embed(cluster.embedded(directory), Walnut.builder()).close();
             }
             try (DataDirectory data = DataDirectory.open(directory)) {
-                for (Promotion.Step step :
-                        Promotion.steps(group(), Node.options(first, data.raft()), () -> cluster.writeFiles(first))) {
+                Promotion.Step announce = () -> {
+                    OwnerOnly.restrictTree(data.raft());
+                    cluster.writeFiles(first);
+                };
+                for (Promotion.Step step : Promotion.steps(group(), Node.options(first, data.raft()), announce)) {
                     step.run();
                 }
             }

@@ -3,10 +3,12 @@ package io.walnut.node;
 import io.walnut.cli.ExitCode;
 import io.walnut.cli.OutputOption;
 import io.walnut.node.backup.DamagedBackupException;
+import io.walnut.node.backup.GracefulStop;
 import io.walnut.node.backup.Restore;
 import io.walnut.node.backup.RestorePoint;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.security.OwnerOnly;
 import io.walnut.text.Printable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,13 +56,23 @@ final class RestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        return GracefulStop.run(spec.commandLine().getErr(), this::run);
+    }
+
+    private int run() throws IOException, InterruptedException {
         directory = directory.toAbsolutePath().normalize();
         NodeConfig first = cluster.first(directory);
         requireEmpty();
+        boolean existed = Files.exists(directory);
         long index;
         try (Restore restore = point.open();
                 DataDirectory data = DataDirectory.open(directory)) {
-            index = build(restore, first, data);
+            requireEmpty(); // again, now that the directory is locked
+            try {
+                index = build(restore, first, data);
+            } finally {
+                cleanUp(existed);
+            }
         } catch (StartException e) {
             throw EmbeddedWalnut.failure(e);
         } catch (DamagedBackupException e) {
@@ -80,17 +92,31 @@ final class RestoreCommand implements Callable<Integer> {
 
     /** A node finds the whole member or nothing, because the last step is a rename. */
     private long build(Restore restore, NodeConfig first, DataDirectory data) throws IOException, InterruptedException {
-        requireEmpty(); // again, now that the directory is locked
         Path scratch = directory.resolve(UNFINISHED);
         DurableFiles.deleteTree(scratch);
-        try {
-            long index = restore.into(Node.options(first, DataDirectory.raftIn(scratch)), scratch);
+        Files.createDirectory(scratch, OwnerOnly.directory(scratch));
+        Path raft = DataDirectory.raftIn(scratch);
+        long index = restore.into(Node.options(first, raft), scratch);
+        OwnerOnly.restrictTree(raft);
+        GracefulStop.uninterruptibly(() -> {
             cluster.writeFiles(first);
-            Files.move(DataDirectory.raftIn(scratch), data.raft(), StandardCopyOption.ATOMIC_MOVE);
+            Files.move(raft, data.raft(), StandardCopyOption.ATOMIC_MOVE);
             DurableFiles.syncDirectory(directory);
-            return index;
-        } finally {
-            DurableFiles.deleteTree(scratch);
+        });
+        return index;
+    }
+
+    /** Deletes the temporary files. If that leaves the directory without data, also undoes its creation. */
+    private void cleanUp(boolean keepDirectory) throws IOException {
+        DurableFiles.deleteTree(directory.resolve(UNFINISHED));
+        try (Stream<Path> files = Files.list(directory)) {
+            if (!files.allMatch(file -> file.endsWith(DataDirectory.LOCK_FILE) || file.endsWith("lost+found"))) {
+                return;
+            }
+        }
+        Files.delete(directory.resolve(DataDirectory.LOCK_FILE));
+        if (!keepDirectory) {
+            Files.delete(directory);
         }
     }
 

@@ -133,7 +133,7 @@ class BackupTest {
                 NEVER_STARTED,
                 "--set=wal.segment-size=16MiB",
                 option);
-        assertThat(target.resolve("raft")).doesNotExist();
+        assertThat(target).doesNotExist();
         return text;
     }
 
@@ -352,6 +352,45 @@ class BackupTest {
         };
         String _ = run(0, err, restore);
         assertThat(err.toString()).contains("access.file is not set");
+    }
+
+    @Test
+    void otherUsersCannotReadBackupsRestoredDataOrClones() throws IOException {
+        FileModes.createShared(backups);
+        create();
+        assertThat(FileModes.sharedBelow(backups)).isEmpty();
+
+        Path volume = FileModes.createShared(directory.resolve("volume"));
+        run(0, "restore", backups, "--dir", volume, "--peers", NEVER_STARTED, "--set=wal.segment-size=16MiB");
+        assertThat(FileModes.sharedBelow(volume)).isEmpty();
+
+        Path clone = volume.resolve("clone");
+        run(0, "cluster", "clone", clone, "--nodes=1", "--endpoints", source.endpoints());
+        assertThat(FileModes.isPrivate(clone)).isTrue();
+    }
+
+    @Test
+    void anInterruptedCloneLeavesNoDirectory() throws Exception {
+        Path clone = directory.resolve("clone");
+        Thread command = Thread.currentThread();
+        Terminal terminal = new Terminal(
+                null,
+                new ByteArrayOutputStream(),
+                System.err,
+                false,
+                (endpoints, _) -> Walnut.builder().endpoints(endpoints),
+                null,
+                false);
+        var interruptedAtTheFirstMember = new CloneCommand(terminal, (config, raft) -> {
+            command.interrupt();
+            return Node.options(config, raft);
+        });
+        int code = WalnutCli.commandLine(interruptedAtTheFirstMember)
+                .setErr(new PrintWriter(new StringWriter()))
+                .execute("cluster", "clone", clone.toString(), "--nodes=1", "--endpoints", source.endpoints());
+
+        assertThat(code).isNotZero();
+        assertThat(clone).doesNotExist();
     }
 
     @Test

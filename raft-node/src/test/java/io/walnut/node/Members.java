@@ -21,12 +21,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Nodes n1, n2, ... of one cluster in this process, on free ports. */
-final class Members implements AutoCloseable {
+public final class Members implements AutoCloseable {
     private final List<Integer> ports;
     private final int count;
     private final Map<Integer, Node> running = new HashMap<>();
 
-    Members(int count) throws IOException {
+    public Members(int count) throws IOException {
         this.count = count;
         this.ports = FreePorts.onLoopback(3 * count);
     }
@@ -41,7 +41,7 @@ final class Members implements AutoCloseable {
         return "127.0.0.1:" + port(n, 0);
     }
 
-    String endpoints() {
+    public String endpoints() {
         return IntStream.rangeClosed(1, count).mapToObj(this::endpoint).collect(Collectors.joining(","));
     }
 
@@ -72,7 +72,7 @@ final class Members implements AutoCloseable {
                         "16MiB"));
     }
 
-    void startAll(Path directory) throws ConfigException, StartException, InterruptedException {
+    public void startAll(Path directory) throws ConfigException, StartException, InterruptedException {
         for (int n = 1; n <= count; n++) {
             start(n, config(n, "test", directory.resolve("n" + n)));
         }

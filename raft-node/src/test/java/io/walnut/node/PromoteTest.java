@@ -93,6 +93,18 @@ class PromoteTest {
     }
 
     @Test
+    void otherUsersCannotReadEmbeddedOrPromotedLogsInASharedDirectory(@TempDir Path parent) throws IOException {
+        Path volume = FileModes.createShared(parent.resolve("volume"));
+        open(volume).close();
+        assertThat(FileModes.isPrivate(volume.resolve("raft"))).isTrue();
+
+        // Earlier versions left the mode to the umask.
+        Files.setPosixFilePermissions(volume.resolve("raft"), Files.getPosixFilePermissions(volume));
+        promote(0, volume, ONE);
+        assertThat(FileModes.sharedBelow(volume)).isEmpty();
+    }
+
+    @Test
     void emptyMembersWaitForThePromotedRecordsAndThenKeepThem() throws Exception {
         try (Members members = new Members(3);
                 Walnut walnut = Walnut.connect(members.endpoints())) {

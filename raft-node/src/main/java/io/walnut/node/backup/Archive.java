@@ -82,7 +82,10 @@ record Archive(Location location, InstantSource clock) implements AutoCloseable 
     }
 
     /** Reads and verifies a block. */
-    byte[] block(String hash) throws IOException {
+    byte[] block(String hash) throws IOException, InterruptedException {
+        if (Thread.interrupted()) { // reading a file ignores interrupts
+            throw new InterruptedException();
+        }
         byte[] bytes = location.get(BLOCKS, hash)
                 .orElseThrow(() -> new DamagedBackupException(BLOCKS + "/" + hash + " is missing"));
         if (!hash(bytes).equals(hash)) {

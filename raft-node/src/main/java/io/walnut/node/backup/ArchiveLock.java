@@ -41,7 +41,7 @@ final class ArchiveLock implements AutoCloseable {
                     removeIfStale(other);
                 }
             }
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
@@ -70,14 +70,16 @@ final class ArchiveLock implements AutoCloseable {
         }
     }
 
+    /** Not interruptible, because a request that was abandoned could arrive after the lock has been deleted. */
     private Instant write() throws IOException {
         Instant now = clock.instant();
-        location.put(FOLDER, name, Long.toString(now.toEpochMilli()).getBytes(UTF_8));
+        byte[] millis = Long.toString(now.toEpochMilli()).getBytes(UTF_8);
+        GracefulStop.uninterruptibly(() -> location.put(FOLDER, name, millis));
         return now;
     }
 
     @Override
     public void close() throws IOException {
-        location.delete(FOLDER, name);
+        GracefulStop.uninterruptibly(() -> location.delete(FOLDER, name));
     }
 }

@@ -73,6 +73,10 @@ public final class BackupCommand implements Runnable {
 
         @Override
         public Integer call() throws IOException, InterruptedException {
+            return GracefulStop.run(spec.commandLine().getErr(), this::openAndRun);
+        }
+
+        private int openAndRun() throws IOException, InterruptedException {
             try (Archive archive = Archive.open(location, spec)) {
                 return run(archive, parent.terminal);
             } catch (DamagedBackupException | WalCorruptException e) {

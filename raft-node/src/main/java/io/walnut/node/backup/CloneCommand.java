@@ -96,6 +96,10 @@ public final class CloneCommand implements Callable<Integer>, WalnutCli.ClusterV
 
     @Override
     public Integer call() throws IOException, InterruptedException {
+        return GracefulStop.run(spec.commandLine().getErr(), this::run);
+    }
+
+    private int run() throws IOException, InterruptedException {
         directory = directory.toAbsolutePath().normalize();
         LocalCluster.Settings cluster = cluster();
         if (Files.exists(directory, LinkOption.NOFOLLOW_LINKS)) {
@@ -146,7 +150,7 @@ public final class CloneCommand implements Callable<Integer>, WalnutCli.ClusterV
             result.put("endpoints", cluster.stream().map(NodeLayout::endpoint).collect(Collectors.joining(",")));
             result.put("start", "walnut up --dir " + directory);
             return result;
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | InterruptedException | RuntimeException | Error e) {
             DurableFiles.deleteTree(directory);
             throw e;
         }

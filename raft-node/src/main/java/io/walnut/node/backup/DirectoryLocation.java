@@ -1,6 +1,7 @@
 package io.walnut.node.backup;
 
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.security.OwnerOnly;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -47,7 +48,7 @@ record DirectoryLocation(Path root) implements Location {
         Path parent = directory.getParent();
         if (parent != null && !Files.isDirectory(directory)) {
             create(parent);
-            Files.createDirectories(directory);
+            Files.createDirectories(directory, OwnerOnly.directory(directory));
             DurableFiles.syncDirectory(parent);
         }
     }

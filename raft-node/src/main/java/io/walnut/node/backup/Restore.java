@@ -175,7 +175,10 @@ public final class Restore implements AutoCloseable {
         }
     }
 
-    private static WalRecord require(Backup backup, Wal entries, long lsn) throws IOException {
+    private static WalRecord require(Backup backup, Wal entries, long lsn) throws IOException, InterruptedException {
+        if (Thread.interrupted()) { // reads of the WAL ignore interrupts, and a replay can take long
+            throw new InterruptedException();
+        }
         WalRecord entry = entry(entries, lsn).orElseThrow(() -> missing(backup, lsn));
         Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
         // The state would pass over what it does not know.

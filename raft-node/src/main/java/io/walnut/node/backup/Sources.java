@@ -71,7 +71,7 @@ final class Sources {
             try (RemoteSnapshot snapshot = new RemoteSnapshot(walnut.admin(), source.address, allowStale)) {
                 return work.with(snapshot);
             } catch (WalnutException | WalException e) {
-                if (!sources.hasNext() && damage == null) {
+                if (Thread.currentThread().isInterrupted() || (!sources.hasNext() && damage == null)) {
                     throw e;
                 }
                 spec.commandLine()

@@ -1,14 +1,37 @@
 package io.walnut.node.security;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.stream.Stream;
 
-/** The attributes of a new file or directory that no other user may open, where the file system has permissions. */
+/** Keeps other users out of files and directories, whatever the umask is. Has no effect on file systems without permissions. */
 public final class OwnerOnly {
+    private static final Set<PosixFilePermission> OWNER = Set.copyOf(PosixFilePermissions.fromString("rwx------"));
+
     private OwnerOnly() {}
 
-    static FileAttribute<?>[] file(Path path) {
+    /** Removes the permissions of the group and of others from {@code root} and everything below it. */
+    public static void restrictTree(Path root) throws IOException {
+        if (!hasPermissions(root)) {
+            return;
+        }
+        try (Stream<Path> paths = Files.walk(root.toRealPath())) {
+            for (Path path : paths.filter(path -> !Files.isSymbolicLink(path)).toList()) {
+                Set<PosixFilePermission> permissions = new HashSet<>(Files.getPosixFilePermissions(path));
+                if (permissions.retainAll(OWNER)) {
+                    Files.setPosixFilePermissions(path, permissions);
+                }
+            }
+        }
+    }
+
+    public static FileAttribute<?>[] file(Path path) {
         return attributes(path, "rw-------");
     }
 
@@ -17,8 +40,12 @@ public final class OwnerOnly {
     }
 
     private static FileAttribute<?>[] attributes(Path path, String mode) {
-        return path.getFileSystem().supportedFileAttributeViews().contains("posix")
+        return hasPermissions(path)
                 ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode))}
                 : new FileAttribute<?>[0];
+    }
+
+    private static boolean hasPermissions(Path path) {
+        return path.getFileSystem().supportedFileAttributeViews().contains("posix");
     }
 }

@@ -1,24 +1,22 @@
 package io.walnut.node.backup;
 
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.KeyManagerFactory;
-import java.util.Base64;
-import java.util.Arrays;
-import java.security.cert.X509Certificate;
-import java.security.KeyStore;
-import java.nio.file.Path;
-import io.walnut.pem.Pem;
-import com.sun.net.httpserver.HttpsConfigurator;
-import com.sun.net.httpserver.HttpsServer;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.hash.Hashing;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
+import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URLDecoder;
+import java.nio.file.Path;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,10 +24,14 @@ import java.util.NavigableMap;
 import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Semaphore;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
 
 /** The bucket "bucket" on loopback. Checks signatures of version 4, and lists two objects per page. One thread serves it. */
 final class LocalS3 implements AutoCloseable {
@@ -44,7 +46,13 @@ final class LocalS3 implements AutoCloseable {
     /** Whether uploads need a checksum, as in a bucket with a default retention period. */
     volatile boolean objectLock;
 
-    private final NavigableMap<String, byte[]> objects = new TreeMap<>();
+    /** Requests with a method and key that match, such as "PUT blocks/.*", are never answered. */
+    volatile String hanging = "";
+
+    /** Counts the requests that hang. */
+    final Semaphore hung = new Semaphore(0);
+
+    final NavigableMap<String, byte[]> objects = new ConcurrentSkipListMap<>();
     private final HttpServer server;
 
     LocalS3() throws IOException {
@@ -74,6 +82,11 @@ final class LocalS3 implements AutoCloseable {
     private LocalS3(HttpServer server) {
         this.server = server;
         server.createContext("/", exchange -> {
+            String key = exchange.getRequestURI().getPath().replaceFirst("^/bucket/", "");
+            if ((exchange.getRequestMethod() + " " + key).matches(hanging)) {
+                hung.release();
+                return;
+            }
             try (exchange) {
                 serve(exchange);
             }
@@ -87,13 +100,8 @@ final class LocalS3 implements AutoCloseable {
     }
 
     Map<String, String> variables() {
-        return new HashMap<>(Map.of(
-                "AWS_ENDPOINT_URL",
-                endpoint(),
-                "AWS_ACCESS_KEY_ID",
-                "id",
-                "AWS_SECRET_ACCESS_KEY",
-                SECRET));
+        return new HashMap<>(
+                Map.of("AWS_ENDPOINT_URL", endpoint(), "AWS_ACCESS_KEY_ID", "id", "AWS_SECRET_ACCESS_KEY", SECRET));
     }
 
     private void serve(HttpExchange exchange) throws IOException {

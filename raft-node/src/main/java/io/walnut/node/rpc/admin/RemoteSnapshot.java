@@ -1,5 +1,6 @@
 package io.walnut.node.rpc.admin;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.grpc.MethodDescriptor;
 import io.walnut.client.Admin;
 import io.walnut.client.WalnutException;
@@ -27,6 +28,7 @@ public final class RemoteSnapshot implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteSnapshot.class);
     private static final int ATTEMPTS = 4;
     private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration RELEASE_LIMIT = Duration.ofSeconds(5);
 
     private final Admin admin;
     private final String address;
@@ -129,8 +131,13 @@ public final class RemoteSnapshot implements AutoCloseable {
         }
     }
 
+    /** Releases the snapshot, even in an interrupted thread. A node that does not answer delays the caller's cleanup only briefly. */
     @Override
     public void close() {
+        Uninterruptibles.joinUninterruptibly(Thread.startVirtualThread(this::release), RELEASE_LIMIT);
+    }
+
+    private void release() {
         try {
             admin.callAt(
                     address,
@@ -139,7 +146,7 @@ public final class RemoteSnapshot implements AutoCloseable {
                             .setHold(hold)
                             .setDamaged(damaged)
                             .build());
-        } catch (WalnutException e) {
+        } catch (WalnutException | IllegalStateException e) { // the latter if the client has been closed meanwhile
             LOG.debug("node {} will release the snapshot by itself", node(), e);
         }
     }
