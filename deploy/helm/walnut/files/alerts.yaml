@@ -75,7 +75,7 @@ groups:
           severity: warning
         annotations:
           summary: A certificate expires within a week.
-          description: The certificate of node {{ $labels.instance }} expires at {{ $value | humanizeTimestamp }}.
+          description: The certificate of node {{ $labels.instance }} or of its CA expires at {{ $value | humanizeTimestamp }}.
           runbook_url: docs/RUNBOOKS.md#walnutcertificateexpiring
   - name: walnut.performance
     rules:
@@ -213,5 +213,5 @@ groups:
           severity: warning
         annotations:
           summary: A member's access file or certificates need attention.
-          description: Member {{ $labels.member }} has a different access file, or cannot reload it or its certificates. See its log.
+          description: Member {{ $labels.member }} has a different access file, cannot reload its credentials, or has an expiring certificate. See its log.
           runbook_url: docs/RUNBOOKS.md#walnutalarmsecurity

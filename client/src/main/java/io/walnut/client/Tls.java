@@ -75,8 +75,8 @@ public final class Tls {
     /**
      * Returns a copy that shows a certificate to the nodes.
      *
-     * @param certificateFile the certificate, followed by those of any intermediate authorities
-     * @param keyFile its unencrypted RSA or EC key
+     * @param certificateFile the certificate and those of any intermediate authorities, in any order
+     * @param keyFile its unencrypted key: RSA, or EC on the curve P-256 or P-384
      */
     public Tls withIdentity(Path certificateFile, Path keyFile) {
         return new Tls(

@@ -7,10 +7,10 @@ import io.grpc.netty.shaded.io.netty.handler.ssl.NotSslRecordException;
 import io.grpc.netty.shaded.io.netty.handler.ssl.OpenSslSessionContext;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContext;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
-import io.walnut.pem.Pem;
+import io.walnut.pem.Musl;
+import io.walnut.pem.TlsIdentity;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
-import java.security.cert.X509Certificate;
 import java.util.List;
 import java.util.Locale;
 import javax.net.ssl.SSLEngine;
@@ -27,16 +27,19 @@ final class TlsContext extends SslContext {
     }
 
     static SslContext load(Tls tls) throws IOException {
+        Musl.avoidBoringSsl();
         try {
             SslContextBuilder builder =
                     GrpcSslContexts.forClient().protocols("TLSv1.3").trustManager(new NodeTrust(tls.authorities));
             if (tls.certificate != null && tls.key != null) {
-                List<X509Certificate> chain = Pem.certificates(tls.certificate);
-                builder.keyManager(Pem.privateKey(tls.key, chain.get(0)), chain);
+                TlsIdentity identity = TlsIdentity.read(tls.certificate, tls.key);
+                builder.keyManager(identity.key(), identity.chain());
             }
             SslContext context = builder.build();
             if (context.sessionContext() instanceof OpenSslSessionContext sessions) {
                 sessions.setSessionCacheEnabled(false); // a resumed session skips the check of the certificate
+            } else {
+                context.sessionContext().setSessionTimeout(1); // in seconds; the JDK's cache cannot be turned off
             }
             return context;
         } catch (GeneralSecurityException | SSLException | IllegalArgumentException e) {

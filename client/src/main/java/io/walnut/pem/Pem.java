@@ -37,7 +37,7 @@ public final class Pem {
     private static final int OCTET_STRING = 0x04;
     private static final byte[] VERSION_0 = {2, 1, 0};
 
-    private record Block(String label, String base64) {}
+    record Block(String label, String base64) {}
 
     private Pem() {}
 
@@ -87,10 +87,18 @@ public final class Pem {
 
     /** Returns the RSA or EC key of a certificate. The file has it unencrypted, as PKCS #8, PKCS #1 or SEC 1. */
     public static PrivateKey privateKey(Path file, X509Certificate certificate) throws IOException {
+        return privateKey(file, keyBlock(file), certificate);
+    }
+
+    static Block keyBlock(Path file) throws IOException {
         Block block = blocks(file, "PRIVATE KEY").get(0);
         if (block.label.startsWith("ENCRYPTED") || block.base64.startsWith("Proc-Type:")) {
             throw new IOException(file + " has an encrypted key, expected a plain one; decrypt it with 'openssl pkey'");
         }
+        return block;
+    }
+
+    static PrivateKey privateKey(Path file, Block block, X509Certificate certificate) throws IOException {
         PublicKey open = certificate.getPublicKey();
         if (!List.of("RSA", "EC").contains(open.getAlgorithm())) {
             throw new IOException(

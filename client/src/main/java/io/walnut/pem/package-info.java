@@ -1,4 +1,4 @@
-/** Reads the files that hold certificates, keys and tokens. Shared by the client and the node; not part of the API. */
+/** Reads certificates, keys and tokens, and chooses the TLS library. Shared by the client and the node; not part of the API. */
 @NullMarked
 package io.walnut.pem;
 

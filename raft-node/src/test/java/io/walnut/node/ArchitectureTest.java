@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.walnut.node.security.TlsContexts;
 import java.io.ObjectInputStream;
 import org.apache.ratis.client.RaftClient;
 
@@ -46,6 +47,8 @@ class ArchitectureTest {
                     "io.walnut.node.rpc",
                     "io.walnut.node.raft.entry",
                     "io.walnut.node.raft.transport.wire")
+            .and()
+            .doNotBelongToAnyOf(TlsContexts.class) // certificates are tried in a handshake before they are accepted
             .should()
             .dependOnClassesThat()
             .resideInAPackage("..io.netty..");

@@ -3,6 +3,7 @@ package io.walnut.node.door;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.walnut.node.logs.Quota;
 import io.walnut.node.security.Guard;
+import io.walnut.node.security.TlsContexts;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Set;

@@ -2,6 +2,7 @@ package io.walnut.node.local;
 
 import io.walnut.node.certs.DevAuthority;
 import io.walnut.pem.Pem;
+import io.walnut.pem.TlsIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,9 +55,7 @@ record Certificates(Path directory) {
         for (int i = 1; i <= nodes; i++) {
             Path node = of("n" + i);
             Pem.certificates(node.resolve(Pem.CA_FILE));
-            Pem.privateKey(
-                    node.resolve(Pem.KEY_FILE),
-                    Pem.certificates(node.resolve(Pem.CERTIFICATE_FILE)).getFirst());
+            TlsIdentity.read(node.resolve(Pem.CERTIFICATE_FILE), node.resolve(Pem.KEY_FILE));
         }
     }
 }

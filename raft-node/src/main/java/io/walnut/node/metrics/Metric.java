@@ -80,7 +80,9 @@ public enum Metric {
             "Calls and connections refused for their credentials, their rights or a limit of the port."),
     WALNUT_AUDIT_DROPPED_TOTAL(SECURITY, COUNTER, "Events that are missing in the audit log."),
     WALNUT_TLS_EXPIRY_TIMESTAMP_SECONDS(
-            SECURITY, GAUGE, "When the node's certificate expires, in Unix time; 0 without TLS."),
+            SECURITY,
+            GAUGE,
+            "When the node's certificate or that of its CA expires, whichever is first, in Unix time; 0 without TLS."),
     WALNUT_RELOAD_FAILED(
             SECURITY,
             GAUGE,

@@ -3,7 +3,9 @@ package io.walnut.node.security;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.config.SecurityConfig;
+import io.walnut.node.security.CertificateExpiry.Use;
 import io.walnut.pem.Pem;
+import io.walnut.pem.TlsIdentity;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -18,6 +20,7 @@ import java.security.cert.TrustAnchor;
 import java.security.cert.X509CertSelector;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.Date;
@@ -29,6 +32,9 @@ import java.util.stream.Collectors;
 import javax.naming.InvalidNameException;
 import javax.naming.ldap.LdapName;
 import javax.naming.ldap.Rdn;
+import javax.net.ssl.CertPathTrustManagerParameters;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,20 +51,64 @@ public final class Certificates {
     private final List<X509Certificate> chain;
     private final PrivateKey key;
     private final Set<TrustAnchor> authorities;
+    /** The earliest first. */
+    private final List<CertificateExpiry> expiries;
 
     /** Reads the files, and refuses a certificate that the other nodes would refuse. */
     private Certificates(SecurityConfig.TlsFiles files, UnaryOperator<Path> watch, String nodeId, Instant now)
             throws IOException {
-        authorities = Pem.certificates(watch.apply(files.ca())).stream()
+        List<X509Certificate> trusted = Pem.certificates(watch.apply(files.ca()));
+        authorities = trusted.stream()
                 .map(authority -> new TrustAnchor(authority, null))
                 .collect(Collectors.toUnmodifiableSet());
-        chain = Pem.certificates(watch.apply(files.certificate()));
-        key = Pem.privateKey(watch.apply(files.key()), chain.getFirst());
+        TlsIdentity identity = TlsIdentity.read(watch.apply(files.certificate()), watch.apply(files.key()));
+        chain = identity.chain();
+        key = identity.key();
+        expiries = expiries(chain, trusted);
         try {
             requireNode(verify(chain, now), nodeId);
             requireUsage(chain.getFirst(), SERVER_AUTH, "serverAuth");
         } catch (RefusedException e) {
             throw new IOException(files.certificate() + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static List<CertificateExpiry> expiries(List<X509Certificate> chain, List<X509Certificate> trusted) {
+        List<CertificateExpiry> all = new ArrayList<>();
+        chain.forEach(own -> all.add(new CertificateExpiry(own, Use.OWN)));
+        for (X509Certificate ca : Set.copyOf(trusted)) {
+            boolean isRenewed = trusted.stream()
+                    .anyMatch(other -> TlsIdentity.isSameCa(ca, other)
+                            && other.getNotAfter()
+                                    .toInstant()
+                                    .isAfter(ca.getNotAfter().toInstant()));
+            if (!isRenewed && !chain.contains(ca)) {
+                boolean isOwn = chain.stream().anyMatch(own -> TlsIdentity.hasIssued(ca, own));
+                all.add(new CertificateExpiry(ca, isOwn ? Use.OWN_CA : Use.OTHER_CA));
+            }
+        }
+        all.sort(Comparator.comparing(CertificateExpiry::time));
+        return List.copyOf(all);
+    }
+
+    /** Throws unless the node could connect to itself, and a client that trusts the same CAs would accept it. */
+    private void requireHandshake(Path file, Instant now) throws IOException {
+        try {
+            PKIXBuilderParameters path = new PKIXBuilderParameters(authorities, null);
+            path.setRevocationEnabled(false);
+            path.setDate(Date.from(now));
+            TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+            trust.init(new CertPathTrustManagerParameters(path));
+            TlsContexts.tryHandshake(this, trust.getTrustManagers()[0]);
+        } catch (GeneralSecurityException | SSLException | RuntimeException e) {
+            Throwable cause = e;
+            while (cause.getCause() != null) {
+                cause = cause.getCause();
+            }
+            throw new IOException(
+                    file + ": a trial TLS handshake with this certificate failed (" + cause.getMessage()
+                            + "); for the node and its CAs, use RSA keys of at least 2048 bits or EC keys on the curve P-256 or P-384",
+                    e);
         }
     }
 
@@ -68,9 +118,11 @@ public final class Certificates {
         return read(config, watch, previous, now, problem -> LOG.warn("node={}: {}", config.nodeId(), problem));
     }
 
-    /** Reads the files as a starting node does, and returns when the certificate expires. */
+    /** Reads the files as a starting node does, and returns when the certificate or its CA expires. */
     public static Instant check(NodeConfig config, Instant now, Consumer<String> warnings) throws IOException {
-        return expiry(read(config, UnaryOperator.identity(), null, now, warnings).chain);
+        Certificates found = read(config, UnaryOperator.identity(), null, now, warnings);
+        found.expiries.forEach(expiry -> expiry.warning(now).ifPresent(warnings));
+        return found.validUntil();
     }
 
     private static Certificates read(
@@ -82,6 +134,7 @@ public final class Certificates {
             throws IOException {
         SecurityConfig.TlsFiles files = config.security().tls().orElseThrow();
         Certificates found = new Certificates(files, watch, config.nodeId(), now);
+        found.requireHandshake(files.certificate(), now);
         for (PeerConfig peer : config.peers()) {
             String host = peer.client().host();
             if (peer.id().equals(config.nodeId()) && !found.isFor(host)) {
@@ -105,6 +158,19 @@ public final class Certificates {
 
     public PrivateKey key() {
         return key;
+    }
+
+    List<CertificateExpiry> expiries() {
+        return expiries;
+    }
+
+    /** Returns when the first of the node's certificate, its chain and its CA expires. */
+    Instant validUntil() {
+        return expiries.stream()
+                .filter(expiry -> expiry.use() != Use.OTHER_CA)
+                .findFirst()
+                .orElseThrow()
+                .time();
     }
 
     /** Returns whether clients that connect to this host accept the certificate. */
@@ -131,9 +197,10 @@ public final class Certificates {
     /** Returns the owner of a certificate, which is followed by those of intermediate CAs. */
     Principal verify(List<X509Certificate> shown, Instant now) throws RefusedException {
         X509Certificate leaf = shown.getFirst();
-        if (shown.size() > LONGEST_CHAIN) {
+        long length = shown.stream().distinct().count();
+        if (length > LONGEST_CHAIN) {
             throw new RefusedException(
-                    named(leaf) + " has a chain of " + shown.size() + ", expected at most " + LONGEST_CHAIN);
+                    named(leaf) + " has a chain of " + length + ", expected at most " + LONGEST_CHAIN);
         }
         for (X509Certificate each : shown) {
             if (now.isAfter(each.getNotAfter().toInstant())) {

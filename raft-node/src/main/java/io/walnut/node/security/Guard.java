@@ -23,12 +23,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /** Decides who a caller is, and keeps the certificates and the access file up to date. Without TLS, everybody may do everything. Thread-safe. */
 public final class Guard implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Guard.class);
     private static final Duration LOOK_EVERY = Duration.ofMillis(500);
-    private static final Duration WARN_BEFORE_EXPIRY = Duration.ofDays(7);
     private static final String BEARER = "Bearer ";
 
     final InstantSource clock;
@@ -43,8 +43,10 @@ public final class Guard implements AutoCloseable {
     private final List<Runnable> afterLook = new CopyOnWriteArrayList<>();
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("guard").factory());
-    private Instant nextWarning = Instant.MIN;
-    private boolean wasExpired;
+
+    // Guarded by this.
+    private List<String> loggedExpiries = List.of();
+    private Instant nextExpiryReminder = Instant.MIN;
 
     private Guard(
             String nodeId,
@@ -99,9 +101,7 @@ public final class Guard implements AutoCloseable {
                 clock);
         metrics.gauge(
                 "walnut_tls_expiry_timestamp_seconds",
-                () -> certificates == null
-                        ? 0
-                        : Certificates.expiry(certificates.get().chain()).getEpochSecond());
+                () -> certificates == null ? 0 : certificates.get().validUntil().getEpochSecond());
         metrics.gauge(
                 "walnut_reload_failed", () -> guard.failedReloads().findAny().isPresent() ? 1 : 0);
         metrics.gauge(
@@ -129,20 +129,27 @@ public final class Guard implements AutoCloseable {
                 rules.look(audit);
             }
             afterLook.forEach(Runnable::run);
-            Instant expiry = Certificates.expiry(certificates().chain());
-            Optional<String> expired = expired();
-            if (expired.isPresent() && !wasExpired) {
-                LOG.error("node={}: {}", nodeId, expired.get());
-            }
-            wasExpired = expired.isPresent();
-            if (!wasExpired
-                    && clock.instant().plus(WARN_BEFORE_EXPIRY).isAfter(expiry)
-                    && clock.instant().isAfter(nextWarning)) {
-                nextWarning = clock.instant().plus(Duration.ofDays(1));
-                LOG.warn("node={}: its certificate is valid until {}; renew it", nodeId, expiry);
-            }
+            logExpiries();
         } catch (RuntimeException e) { // it would end the timer's task
             LOG.error("node={}: cannot check certificates and rights", nodeId, e);
+        }
+    }
+
+    /** Logs the certificates that have expired or soon will: when that list changes, and then daily. */
+    private synchronized void logExpiries() {
+        Instant now = now();
+        List<CertificateExpiry> expiries = certificates().expiries();
+        List<String> warnings = expiries.stream()
+                .flatMap(expiry -> expiry.warning(now).stream())
+                .toList();
+        if (warnings.equals(loggedExpiries) && now.isBefore(nextExpiryReminder)) {
+            return;
+        }
+        loggedExpiries = warnings;
+        nextExpiryReminder = now.plus(Duration.ofDays(1));
+        for (CertificateExpiry expiry : expiries) {
+            Level level = now.isAfter(expiry.time()) && expiry.isUrgent(now) ? Level.ERROR : Level.WARN;
+            expiry.warning(now).ifPresent(warning -> LOG.atLevel(level).log("node={}: {}", nodeId, warning));
         }
     }
 
@@ -176,7 +183,18 @@ public final class Guard implements AutoCloseable {
 
     /** Returns what an operator should correct, even if the node is ready. */
     public List<String> warnings() {
-        return Stream.concat(failedReloads(), copies.difference().stream()).toList();
+        return Stream.of(failedReloads(), copies.difference().stream(), urgentExpiries())
+                .flatMap(each -> each)
+                .toList();
+    }
+
+    private Stream<String> urgentExpiries() {
+        Instant now = now();
+        return usesTls()
+                ? certificates().expiries().stream()
+                        .filter(expiry -> expiry.isUrgent(now))
+                        .flatMap(expiry -> expiry.warning(now).stream())
+                : Stream.empty();
     }
 
     private Stream<String> failedReloads() {

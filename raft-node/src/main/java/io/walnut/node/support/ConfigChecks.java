@@ -8,7 +8,6 @@ import io.walnut.node.security.Certificates;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,8 +15,6 @@ import java.util.UUID;
 
 /** Checks what a configuration names, without changing anything. A check fails only if a node would refuse to start. */
 final class ConfigChecks {
-    private static final Duration SOON = Duration.ofDays(7);
-
     private ConfigChecks() {}
 
     static Findings of(NodeConfig config, Instant now) {
@@ -85,9 +82,6 @@ final class ConfigChecks {
         List<String> warnings = new ArrayList<>();
         try {
             Instant expiry = Certificates.check(config, now, warnings::add);
-            if (now.plus(SOON).isAfter(expiry)) {
-                warnings.add("the certificate expires within a week; renew it");
-            }
             Finding valid = Finding.ok("tls", "the certificate is valid until " + expiry);
             return warnings.isEmpty() ? valid : valid.warn(String.join(". Also, ", warnings));
         } catch (IOException e) {

@@ -20,7 +20,7 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         LAGGING("the member is more than 10 s behind; run 'walnut explain why-lagging'"),
         UNREACHABLE("the member does not answer the leader; start it, or check the network to its peer port"),
         SECURITY(
-                "the access file differs from another member's, or it or the certificates cannot be reloaded; see the member's log");
+                "the access file differs from another member's, credentials cannot be reloaded, or a certificate is expiring; see the member's log");
 
         private final String advice;
 
