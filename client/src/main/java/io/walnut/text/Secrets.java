@@ -7,15 +7,22 @@ import java.util.regex.Pattern;
 public final class Secrets {
     private static final String HIDDEN = "[hidden]";
 
-    /** The first group of each stays. A secret that is cut off at the end of the text still matches. */
+    private static final String KEY = "()-----BEGIN [A-Z0-9 ]{0,40}PRIVATE KEY-----";
+
+    /**
+     * The first group of each stays. A message usually quotes a value and then says what to do, so no pattern may run past the end
+     * of the value.
+     */
     private static final List<Pattern> PATTERNS = List.of(
-            Pattern.compile(
-                    "()-----BEGIN [A-Z0-9 ]{0,40}PRIVATE KEY-----(?s:.*?)(?:-----END [A-Z0-9 ]{0,60}-----|\\z)"),
+            Pattern.compile(KEY + "(?s:.{0,32768}?)-----END [A-Z0-9 ]{0,40}PRIVATE KEY-----"),
+            // A key that is cut off ends with its quotation or its clause. PEM has no quotes or semicolons.
+            Pattern.compile(KEY + "[^'\";]*"),
             Pattern.compile("()walnut_[0-9a-f]{16,}"),
             Pattern.compile("()eyJ[\\w-]{8,}(?:\\.[\\w-]*){0,4}"),
             Pattern.compile("(?i)(\\bbearer(?: |%20))[\\w.~+/=-]{8,}"),
             Pattern.compile("(://)[^\\s/\"]{1,512}(?=@)"),
-            Pattern.compile("(?i)((?:password|secret|token|api[_-]?key)=)[^\\s&\"'\\\\]+"));
+            // Not the placeholder in advice such as "set password=…".
+            Pattern.compile("(?i)((?:password|secret|token|api[_-]?key)=)(?!…|\\.\\.\\.|<[\\w-]+>)[^\\s&\"'\\\\]+"));
 
     private Secrets() {}
 

@@ -52,10 +52,26 @@ class SecretsTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
+                "-----BEGIN PRIVATE KEY-----",
+                "-----BEGIN PRIVATE KEY-----\nMIIEow\nAbCd",
+                "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nMIIEow",
+                "-----BEGIN PRIVATE KEY-----\nMIIEow\n-----END PRIV"
+            })
+    void theAdviceAfterAKeyThatIsCutOffStays(String key) {
+        String advice = "', expected a path; a certificate ends with -----END CERTIFICATE-----";
+
+        assertThat(Secrets.hide("found '" + key + advice)).isEqualTo("found '[hidden]" + advice);
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
                 "walnut_append_seconds_count 17",
                 "http://localhost:4318/v1/traces for client:alice@example.com",
                 "node=n2 term=5 leader=n1",
-                "expected a bearer token"
+                "expected a bearer token",
+                "start the JVM with -Djavax.net.ssl.trustStorePassword=...",
+                "set it with --set token=… or password=<password>"
             })
     void otherTextStays(String text) {
         assertThat(Secrets.hide(text)).isEqualTo(text);
