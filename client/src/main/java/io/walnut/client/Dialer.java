@@ -1,6 +1,10 @@
 package io.walnut.client;
 
+import io.grpc.LoadBalancerRegistry;
 import io.grpc.ManagedChannel;
+import io.grpc.NameResolverRegistry;
+import io.grpc.internal.DnsNameResolverProvider;
+import io.grpc.internal.PickFirstLoadBalancerProvider;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
@@ -26,6 +30,10 @@ final class Dialer {
     private static final int MAX_MESSAGE_BYTES = 128 << 20;
     private static final int WINDOW_BYTES = 4 << 20;
 
+    static {
+        registerMissingProviders();
+    }
+
     private final @Nullable Reloading<SslContext> certificates;
     private final @Nullable AccessToken token;
 
@@ -36,6 +44,22 @@ final class Dialer {
         }
         this.certificates = tls == null ? null : new Reloading<>(tls.files(), () -> TlsContext.load(tls));
         this.token = token;
+    }
+
+    /**
+     * Registers the name resolver and the load balancer that every channel needs, unless gRPC has found them. It looks for them in
+     * META-INF/services, where several of its jars have files of the same name. A build that packs a service into one jar often keeps
+     * only one file of each name.
+     */
+    private static void registerMissingProviders() {
+        NameResolverRegistry resolvers = NameResolverRegistry.getDefaultRegistry();
+        if (resolvers.getProviderForScheme("dns") == null) {
+            resolvers.register(new DnsNameResolverProvider());
+        }
+        LoadBalancerRegistry balancers = LoadBalancerRegistry.getDefaultRegistry();
+        if (balancers.getProvider("pick_first") == null) {
+            balancers.register(new PickFirstLoadBalancerProvider());
+        }
     }
 
     /** Runs the action if the certificates have changed. Cheap enough for every call. */
