@@ -64,6 +64,7 @@ public final class BenchCommand implements Runnable {
         @Option(
                 names = "--warm-up",
                 paramLabel = "SECONDS",
+                converter = UnitOptions.WholeSeconds.class,
                 defaultValue = "2",
                 description = "How long to run before measuring (default: ${DEFAULT-VALUE}).")
         int warmUp;
@@ -117,6 +118,7 @@ public final class BenchCommand implements Runnable {
         @Option(
                 names = "--record-size",
                 paramLabel = "BYTES",
+                converter = UnitOptions.Bytes.class,
                 defaultValue = "100",
                 description = "Size of each record's value (default: ${DEFAULT-VALUE}).")
         int recordSize;
@@ -181,6 +183,7 @@ public final class BenchCommand implements Runnable {
         @Option(
                 names = "--record-size",
                 paramLabel = "BYTES",
+                converter = UnitOptions.Bytes.class,
                 defaultValue = "100",
                 description = "Size of each record's value (default: ${DEFAULT-VALUE}).")
         int recordSize;

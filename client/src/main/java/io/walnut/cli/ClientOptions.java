@@ -95,24 +95,15 @@ public final class ClientOptions extends OutputOption {
         }
     }
 
-    /** Parses {@code 500ms}, {@code 30s}, {@code 2m}, {@code 12h}, {@code 7d}. */
+    /** Parses a duration above zero, such as {@code 500ms}, {@code 30s} or {@code 7d}. */
     public static final class TimeConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            java.util.regex.Matcher matcher =
-                    java.util.regex.Pattern.compile("([0-9]{1,9})(ms|s|m|h|d)").matcher(text);
-            if (!matcher.matches() || Long.parseLong(matcher.group(1)) == 0) {
-                throw new TypeConversionException(
-                        "'" + text + "' is not a time; expected something like 500ms, 30s, 2m, 12h or 7d");
+            Duration duration = UnitOptions.duration(text);
+            if (duration.isZero()) {
+                throw new TypeConversionException("'" + text + "' is too short; expected 1ms or more");
             }
-            long number = Long.parseLong(matcher.group(1));
-            return switch (matcher.group(2)) {
-                case "ms" -> Duration.ofMillis(number);
-                case "s" -> Duration.ofSeconds(number);
-                case "m" -> Duration.ofMinutes(number);
-                case "h" -> Duration.ofHours(number);
-                default -> Duration.ofDays(number);
-            };
+            return duration;
         }
     }
 }

@@ -59,7 +59,7 @@ public final class FindCommand extends LogCommand.Verb implements PrintingComman
 
         @Override
         public Instant convert(String text) {
-            if (text.matches("[0-9]+[a-z]+")) {
+            if (text.matches("[0-9]+\\s*[A-Za-z]+")) {
                 return Instant.now().minus(new ClientOptions.TimeConverter().convert(text));
             }
             for (Function<String, Instant> form : FORMS) {

@@ -6,6 +6,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.TypeConversionException;
 
 /** The settings of a log, a mixin for commands that create or change one. */
 final class SettingsOptions {
@@ -118,7 +119,14 @@ final class SettingsOptions {
     static final class SizeConverter implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {
-            return text.equalsIgnoreCase(NONE) ? 0L : UsageErrors.size(text);
+            if (text.equalsIgnoreCase(NONE)) {
+                return 0L;
+            }
+            long bytes = UnitOptions.size(text);
+            if (bytes == 0) {
+                throw new TypeConversionException("'" + text + "' is too small; expected 1 or more, or none");
+            }
+            return bytes;
         }
     }
 }

@@ -2,8 +2,6 @@ package io.walnut.cli;
 
 import io.walnut.text.Printable;
 import java.util.Locale;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.ITypeConverter;
@@ -14,8 +12,6 @@ import picocli.CommandLine.UnmatchedArgumentException;
 
 /** Reports a wrong command line in one line, in the terms of the command line and not of the program. */
 public final class UsageErrors {
-    private static final Pattern SIZE = Pattern.compile("([0-9]{1,18}) ?(?:([kmgtKMGT]?)(?:i?[bB])?)");
-
     private UsageErrors() {}
 
     /** Installs this for the command and all its subcommands. */
@@ -103,20 +99,6 @@ public final class UsageErrors {
             throw new TypeConversionException("'" + text + "' is too small; expected 1 or more, or none");
         }
         return number;
-    }
-
-    /** Parses a number of bytes such as {@code 10GiB}, {@code 64 KiB} or {@code 4096}. */
-    static long size(String text) {
-        Matcher size = SIZE.matcher(text.strip());
-        if (size.matches()) {
-            int unit = "kmgt".indexOf(size.group(2).toLowerCase(Locale.ROOT)) + 1;
-            long factor = size.group(2).isEmpty() ? 1 : 1L << (10 * unit);
-            long number = positive(size.group(1));
-            if (number <= Long.MAX_VALUE / factor) {
-                return number * factor;
-            }
-        }
-        throw new TypeConversionException("'" + text + "' is not a size; expected something like 500MiB or 10GiB");
     }
 
     private static Output output(String text) {

@@ -4,6 +4,7 @@ import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.run.RunOptions;
 import io.walnut.cli.OutputOption;
+import io.walnut.cli.UnitOptions;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -95,6 +96,7 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--hold",
             paramLabel = "SECONDS",
+            converter = UnitOptions.WholeSeconds.class,
             description = "Inject one fault at a time for this long, and judge how soon appends work again"
                     + " (default: a mix of faults of a few seconds).")
     @Nullable

@@ -2,6 +2,7 @@ package io.walnut.node.bench;
 
 import io.walnut.cli.ExitCode;
 import io.walnut.cli.OutputOption;
+import io.walnut.cli.UnitOptions;
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.bench.Plot;
 import io.walnut.client.Walnut;
@@ -52,6 +53,7 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     @Option(
             names = "--window",
             paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
             defaultValue = "4",
             description = "Length of each of the three windows of a row (default: ${DEFAULT-VALUE}).")
     double window;
@@ -59,6 +61,7 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     @Option(
             names = "--warm-up",
             paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
             defaultValue = "30",
             description = "How long to run a mixed load before the first row (default: ${DEFAULT-VALUE}).")
     double warmUp;
@@ -66,6 +69,7 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     @Option(
             names = "--row-warm-up",
             paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
             defaultValue = "2",
             description = "How long to run each row before measuring (default: ${DEFAULT-VALUE}).")
     double rowWarmUp;
@@ -81,6 +85,7 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     @Option(
             names = "--heap",
             paramLabel = "SIZE",
+            converter = UnitOptions.HeapSize.class,
             defaultValue = "1g",
             description = "Heap of each node (default: ${DEFAULT-VALUE}).")
     String heap = "1g";

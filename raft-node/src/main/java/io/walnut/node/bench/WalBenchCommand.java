@@ -2,6 +2,7 @@ package io.walnut.node.bench;
 
 import io.walnut.cli.ExitCode;
 import io.walnut.cli.PrintingCommand;
+import io.walnut.cli.UnitOptions;
 import io.walnut.cli.bench.Plot;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.bench.Bench;
@@ -58,6 +59,7 @@ public final class WalBenchCommand implements Callable<Integer>, PrintingCommand
     @Option(
             names = "--warm-up",
             paramLabel = "SECONDS",
+            converter = UnitOptions.WholeSeconds.class,
             defaultValue = "2",
             description = "How long to run each row before measuring (default: ${DEFAULT-VALUE}).")
     int warmUp;

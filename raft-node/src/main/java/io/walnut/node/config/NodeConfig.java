@@ -1,5 +1,6 @@
 package io.walnut.node.config;
 
+import io.walnut.units.ByteSize;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;

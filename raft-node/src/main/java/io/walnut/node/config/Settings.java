@@ -1,5 +1,7 @@
 package io.walnut.node.config;
 
+import io.walnut.units.ByteSize;
+import io.walnut.units.TimeSpan;
 import java.net.URI;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;

@@ -1,5 +1,6 @@
 package io.walnut.node.local;
 
+import io.walnut.cli.UnitOptions;
 import io.walnut.cli.context.CredentialOptions;
 import io.walnut.pem.Pem;
 import java.io.IOException;
@@ -55,6 +56,7 @@ public final class UpCommand implements Callable<Integer> {
     @Option(
             names = "--heap",
             paramLabel = "SIZE",
+            converter = UnitOptions.HeapSize.class,
             defaultValue = LocalCluster.DEFAULT_HEAP,
             description = "Heap of each node (default: ${DEFAULT-VALUE}).")
     String heap = LocalCluster.DEFAULT_HEAP;

@@ -1,6 +1,7 @@
 package io.walnut.node.tool;
 
 import io.walnut.cli.Output;
+import io.walnut.cli.UnitOptions;
 import io.walnut.wal.Compaction;
 import io.walnut.wal.tool.WalCompact;
 import java.io.IOException;
@@ -10,11 +11,8 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 
 /** {@code walnut wal compact}: merges segments, and drops records that a newer one of the same key replaces. */
 @Command(
@@ -25,7 +23,6 @@ import picocli.CommandLine.ParameterException;
                         + " key replaces. The remaining records keep their LSNs. --by-key refuses the log of a node, because a"
                         + " node needs all of its entries.")
 final class WalCompactCommand extends WalCommand.Verb {
-    private static final Pattern TIME = Pattern.compile("([0-9]{1,6})([smhd])");
     private static final String ROW = "%-10s  %12s  %12s%n";
 
     @Option(
@@ -33,30 +30,15 @@ final class WalCompactCommand extends WalCommand.Verb {
             description = "Keep only the newest record of each key. The payloads must be batches of the record codec.")
     boolean byKey;
 
-    private Duration keepTombstones = Duration.ofDays(1);
-
     @Option(
             names = "--keep-tombstones",
             paramLabel = "TIME",
+            converter = UnitOptions.TimeOrZero.class,
             description =
                     "How long to keep deletes after their timestamp, so that slow readers still see them: 30s, 10m, 36h,"
                             + " 7d, or 0s to drop them at once (default: 1d). If a payload of the log holds several records, all"
                             + " deletes are kept.")
-    void keepTombstones(String text) {
-        Matcher matcher = TIME.matcher(text);
-        if (!matcher.matches()) {
-            throw new ParameterException(
-                    spec.commandLine(),
-                    "--keep-tombstones is '" + text + "', expected something like 30s, 10m, 36h or 7d");
-        }
-        long number = Long.parseLong(matcher.group(1));
-        keepTombstones = switch (matcher.group(2)) {
-            case "s" -> Duration.ofSeconds(number);
-            case "m" -> Duration.ofMinutes(number);
-            case "h" -> Duration.ofHours(number);
-            default -> Duration.ofDays(number);
-        };
-    }
+    Duration keepTombstones = Duration.ofDays(1);
 
     @Override
     void look(Path log, PrintWriter out) throws IOException {
