@@ -70,7 +70,9 @@ access:
   rules: {}
   # The text of a key set for JWTs, which the rules name as jwks.json.
   jwks: ""
-  # Instead of both: a secret with access.yaml and the key set that it names.
+  # If the rules name a URL for the key set, and its server has a CA of its own: that CA in PEM, which the rules name as jwks-ca.crt.
+  jwksCa: ""
+  # Instead of the values above: a secret with access.yaml and the files that it names.
   existingSecret: ""
 
 # Further configuration of every node, as in walnut.yaml (docs/CONFIGURATION.md), e.g. wal: {segment-size: 64MiB}.

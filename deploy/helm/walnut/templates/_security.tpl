@@ -35,6 +35,9 @@ The defaults of values.yaml are repeated here, because `helm upgrade --reuse-val
 {{- if and $access.jwks (not $access.rules) }}
 {{- fail "access.jwks has no effect without access.rules; add jwt: {keys: jwks.json, ...} to those" }}
 {{- end }}
+{{- if and $access.jwksCa (not $access.rules) }}
+{{- fail "access.jwksCa has no effect without access.rules; add jwt: {keys: URL, ca: jwks-ca.crt, ...} to those" }}
+{{- end }}
 
 {{- $clients := $tls.clients | default list }}
 {{- $monitor := (.Values.metrics).serviceMonitor | default dict }}

@@ -53,4 +53,7 @@ data:
   {{- with .Values.access.jwks }}
   jwks.json: {{ b64enc . }}
   {{- end }}
+  {{- with .Values.access.jwksCa }}
+  jwks-ca.crt: {{ b64enc . }}
+  {{- end }}
 {{- end }}

@@ -23,10 +23,10 @@ import org.slf4j.LoggerFactory;
 final class AccessToken extends CallCredentials implements ClientInterceptor {
     private static final Metadata.Key<String> HEADER =
             Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER);
-    /** gRPC allows 8 KiB for all headers together. */
-    private static final Pattern FORM = Pattern.compile("[!-~]{1,7000}");
+    /** A node allows 16 KiB for all headers together, and the other headers need some of that. */
+    private static final Pattern FORM = Pattern.compile("[!-~]{1,15000}");
 
-    private static final String EXPECTED = "expected one line of 1 to 7000 ASCII characters without spaces";
+    private static final String EXPECTED = "expected one line of 1 to 15000 ASCII characters without spaces";
 
     private final Supplier<String> source;
     private final Runnable onRecheck;

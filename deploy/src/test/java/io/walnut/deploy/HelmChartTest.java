@@ -213,10 +213,19 @@ class HelmChartTest {
         "tls.enabled=false tls.existingSecret= access.existingSecret=rules, need TLS",
         "tls.clients[0]=orders, tls.clients needs",
         "access.existingSecret=rules access.rules.revoked[0]=client:old, remove one or the other",
+        "access.jwksCa=pem, without access.rules",
         "access.jwks=keys, without access.rules"
     })
     void securityValuesThatWouldHaveNoEffectAreRefused(String settings, String reason) {
         assertThatThrownBy(() -> render(settings.split(" "))).hasMessageContaining(reason);
+    }
+
+    @Test
+    void theCaOfAKeySetLiesNextToTheAccessFile() throws IOException {
+        assertThat(render("access.rules.jwt.ca=jwks-ca.crt", "access.jwksCa=pem"))
+                .filteredOn(object -> object.path("data").has("access.yaml"))
+                .extracting(secret -> secret.path("data").path("jwks-ca.crt").asText())
+                .containsExactly("cGVt");
     }
 
     /** Uses an existing secret, because generating keys is slow. {@link PackagedNodeTest} covers that. */

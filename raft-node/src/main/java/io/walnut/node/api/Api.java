@@ -121,9 +121,9 @@ public final class Api {
             caller = request.caller();
             route.rule().check(caller, query);
         } catch (RefusedException e) {
+            Code code = e.who().isPresent() ? Code.PERMISSION_DENIED : Code.UNAUTHENTICATED;
             throw new ApiException(
-                    e.who().isPresent() ? Code.PERMISSION_DENIED : Code.UNAUTHENTICATED,
-                    request.refused("GET " + ROOT + route.path(), e));
+                    e.isTemporary() ? Code.UNAVAILABLE : code, request.refused("GET " + ROOT + route.path(), e));
         }
         if (route.rule().isAboutLogs() && !showsLogs) {
             throw new ApiException(

@@ -198,6 +198,9 @@ public final class HttpPort implements AutoCloseable {
             metrics.handleRequest(scrape);
             return scrape.response();
         } catch (RefusedException e) {
+            if (e.isTemporary()) {
+                return text(HttpResponseStatus.SERVICE_UNAVAILABLE, visitor.refused("an HTTP request", e));
+            }
             FullHttpResponse refusal = text(
                     e.who().isPresent() ? HttpResponseStatus.FORBIDDEN : HttpResponseStatus.UNAUTHORIZED,
                     visitor.refused("an HTTP request", e));

@@ -86,7 +86,7 @@ public enum Metric {
     WALNUT_RELOAD_FAILED(
             SECURITY,
             GAUGE,
-            "1 while changed certificates or a changed access file are invalid, and the previous ones are in force."),
+            "1 while changed certificates or a changed access file are invalid, or the keys for JWTs cannot be fetched. The previous ones stay in force."),
     WALNUT_ACCESS_FILE_DIFFERS(SECURITY, GAUGE, "1 while another member has a different access file in force."),
 
     WALNUT_DISK_SIZE_BYTES(STORAGE, GAUGE, "Size of the file system of the data directory."),

@@ -116,11 +116,11 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
     }
 
     private static RequestException refused(Visitor visitor, ServerCall<?, ?> call, RefusedException reason) {
+        ErrorCode code = reason.who().isPresent()
+                ? ErrorCode.ERROR_CODE_PERMISSION_DENIED
+                : ErrorCode.ERROR_CODE_UNAUTHENTICATED;
         return RequestException.of(
-                reason.who().isPresent()
-                        ? ErrorCode.ERROR_CODE_PERMISSION_DENIED
-                        : ErrorCode.ERROR_CODE_UNAUTHENTICATED,
-                visitor.refused(nameOf(call), reason));
+                reason.isTemporary() ? ErrorCode.ERROR_CODE_UNAVAILABLE : code, visitor.refused(nameOf(call), reason));
     }
 
     static String nameOf(ServerCall<?, ?> call) {

@@ -7,6 +7,8 @@ import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogName;
 import java.io.IOException;
 import java.math.BigInteger;
+import java.net.URI;
+import java.net.URISyntaxException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,6 +22,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -99,12 +102,9 @@ public final class AccessFile {
                 } else if (entry.name.startsWith("revoked")) {
                     parsed.revoke(entry.with("").all(""));
                 } else {
-                    Path keys = file.resolveSibling(
-                            entry.with("keys", "issuer", "audience").one("keys").text());
-                    jwts = new Jwts(
-                            watch.apply(keys),
-                            entry.one("issuer").text(),
-                            entry.one("audience").text(),
+                    jwts = jwts(
+                            entry.with("keys", "ca", "issuer", "audience"),
+                            name -> watch.apply(file.resolveSibling(name)),
                             previous);
                 }
             }
@@ -112,6 +112,36 @@ public final class AccessFile {
             throw new IOException(e.getMessage(), e);
         }
         return new AccessRules(parsed.grants, parsed.tokens, jwts, parsed.revoked, parsed.revokedSerials);
+    }
+
+    /** @param files resolves the name of a file, and watches it */
+    private static Jwts jwts(Entry entry, Function<String, Path> files, @Nullable AccessRules previous)
+            throws ConfigException, IOException {
+        Found keys = entry.one("keys");
+        String issuer = entry.one("issuer").text();
+        String audience = entry.one("audience").text();
+        Found ca = entry.fields.containsKey("ca") ? entry.one("ca") : null;
+        if (keys.text().contains("://")) {
+            return Jwts.fromUrl(httpsUrl(keys), ca == null ? null : files.apply(ca.text()), issuer, audience, previous);
+        }
+        if (ca != null) {
+            throw error(ca, "jwt.ca is used only if jwt.keys is a URL; remove it");
+        }
+        return Jwts.fromFile(files.apply(keys.text()), issuer, audience, previous);
+    }
+
+    /** Does not quote the text, which may have a password. */
+    private static URI httpsUrl(Found keys) throws ConfigException {
+        String expected = ", expected an https:// URL with a host and without a user name, or the path of a file";
+        try {
+            URI url = new URI(keys.text());
+            if (!"https".equalsIgnoreCase(url.getScheme()) || url.getHost() == null || url.getUserInfo() != null) {
+                throw error(keys, "jwt.keys: found another kind of URL" + expected);
+            }
+            return url;
+        } catch (URISyntaxException e) {
+            throw error(keys, "jwt.keys: found a malformed URL" + expected);
+        }
     }
 
     private static Collection<Entry> entries(Map<String, Found> values) throws ConfigException {

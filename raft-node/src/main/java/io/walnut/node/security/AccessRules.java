@@ -74,6 +74,17 @@ record AccessRules(
         }
     }
 
+    /** Returns the key set for JWTs if it comes from a URL. */
+    @Nullable
+    RemoteKeySet remoteKeys() {
+        return jwts == null ? null : jwts.remote;
+    }
+
+    /** Returns an object that is replaced whenever the rules are reloaded or other keys are fetched. */
+    Object version() {
+        return jwts == null ? this : jwts.verifier();
+    }
+
     String flaw() {
         return jwts == null ? "" : jwts.flaw;
     }

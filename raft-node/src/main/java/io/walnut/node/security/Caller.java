@@ -10,15 +10,17 @@ public final class Caller {
     private final Principal who;
     private final @Nullable String token;
     private final long untilMs;
-    private volatile AccessRules checkedWith;
+    /** The version of the rules that last accepted the token. */
+    private volatile Object checkedWith;
 
     Caller(Guard guard, Principal certified, @Nullable String token) throws RefusedException {
         this.guard = guard;
         this.token = token;
-        this.checkedWith = guard.rules();
+        AccessRules rules = guard.rules();
+        this.checkedWith = rules.version();
         AccessRules.Bearer bearer = token == null
                 ? new AccessRules.Bearer(certified, Long.MAX_VALUE)
-                : checkedWith.bearerOf(token, guard.clock.instant());
+                : rules.bearerOf(token, guard.clock.instant());
         this.who = bearer.who();
         this.untilMs = bearer.untilMs();
     }
@@ -31,14 +33,15 @@ public final class Caller {
     @SuppressWarnings("ReferenceEquality") // each reload makes a new object
     public boolean hasLapsed() {
         AccessRules rules = guard.rules();
-        if (token == null || (rules == checkedWith && guard.clock.millis() <= untilMs)) {
+        Object version = rules.version();
+        if (token == null || (version == checkedWith && guard.clock.millis() <= untilMs)) {
             return false;
         }
         try {
             if (!rules.bearerOf(token, guard.clock.instant()).who().equals(who)) {
                 return true;
             }
-            checkedWith = rules;
+            checkedWith = version;
             return false;
         } catch (RefusedException e) {
             return true;

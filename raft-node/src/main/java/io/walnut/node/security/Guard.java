@@ -14,7 +14,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -43,6 +45,9 @@ public final class Guard implements AutoCloseable {
     private final List<Runnable> afterLook = new CopyOnWriteArrayList<>();
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("guard").factory());
+    /** Apart from the timer, so that a slow issuer does not hold up a revocation. */
+    private final ExecutorService keyFetches = Executors.newThreadPerTaskExecutor(
+            Thread.ofVirtual().name("jwt-keys").factory());
 
     // Guarded by this.
     private List<String> loggedExpiries = List.of();
@@ -128,8 +133,14 @@ public final class Guard implements AutoCloseable {
             if (rules != null) {
                 rules.look(audit);
             }
+            RemoteKeySet remoteKeys = rules().remoteKeys();
+            if (remoteKeys != null) {
+                remoteKeys.refreshIfDue(clock, keyFetches, audit);
+            }
             afterLook.forEach(Runnable::run);
             logExpiries();
+        } catch (RejectedExecutionException e) {
+            LOG.debug("node={}: closed during a check of certificates and rights", nodeId, e);
         } catch (RuntimeException e) { // it would end the timer's task
             LOG.error("node={}: cannot check certificates and rights", nodeId, e);
         }
@@ -198,7 +209,9 @@ public final class Guard implements AutoCloseable {
     }
 
     private Stream<String> failedReloads() {
-        return Stream.of(certificates, rules).filter(Objects::nonNull).flatMap(files -> files.warning().stream());
+        return Stream.concat(
+                Stream.of(certificates, rules).filter(Objects::nonNull).flatMap(files -> files.warning().stream()),
+                Stream.ofNullable(rules().remoteKeys()).flatMap(keys -> keys.warning().stream()));
     }
 
     private Optional<String> expired() {
@@ -345,6 +358,7 @@ public final class Guard implements AutoCloseable {
     @Override
     public void close() {
         timer.shutdown();
+        keyFetches.shutdownNow();
         audit.close();
     }
 }

@@ -12,13 +12,29 @@ public final class RefusedException extends Exception {
     /** Null if the caller has not proved who it is. */
     private final transient @Nullable Principal who;
 
+    private final boolean temporary;
+
     public RefusedException(String reason) {
         this(null, reason);
     }
 
     RefusedException(@Nullable Principal who, String reason) {
+        this(who, reason, false);
+    }
+
+    private RefusedException(@Nullable Principal who, String reason, boolean temporary) {
         super(reason, null, false, false);
         this.who = who;
+        this.temporary = temporary;
+    }
+
+    static RefusedException temporary(String reason) {
+        return new RefusedException(null, reason, true);
+    }
+
+    /** Returns whether the node cannot check the credentials yet, so that the caller should try again with the same ones. */
+    public boolean isTemporary() {
+        return temporary;
     }
 
     /** Returns the caller, if it is known and only lacks a right. */

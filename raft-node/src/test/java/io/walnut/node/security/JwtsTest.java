@@ -3,6 +3,7 @@ package io.walnut.node.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.nimbusds.jose.JOSEObjectType;
 import com.nimbusds.jose.JWSAlgorithm;
 import com.nimbusds.jose.JWSHeader;
 import com.nimbusds.jose.JWSSigner;
@@ -15,6 +16,7 @@ import com.nimbusds.jose.jwk.JWKSet;
 import com.nimbusds.jose.jwk.RSAKey;
 import com.nimbusds.jose.jwk.gen.ECKeyGenerator;
 import com.nimbusds.jose.jwk.gen.RSAKeyGenerator;
+import com.nimbusds.jose.util.Base64URL;
 import com.nimbusds.jwt.JWTClaimsSet;
 import com.nimbusds.jwt.PlainJWT;
 import com.nimbusds.jwt.SignedJWT;
@@ -31,6 +33,8 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class JwtsTest {
     private final ECKey key = new ECKeyGenerator(Curve.P_256).generate();
@@ -77,6 +81,34 @@ class JwtsTest {
         assertThat(caller(claims()).who()).hasToString("client:orders");
         assertThat(caller(claims().claim("walnut_role", "admin")).who()).hasToString("admin:orders");
         assertThatThrownBy(() -> caller(claims().subject("admin:root"))).hasMessageContaining("a name without a role");
+    }
+
+    private Caller caller(JWSHeader.Builder header) throws Exception {
+        SignedJWT token = new SignedJWT(header.build(), claims().build());
+        token.sign(new ECDSASigner(key));
+        return caller(token.serialize());
+    }
+
+    private static JWSHeader.Builder header(String type) {
+        return new JWSHeader.Builder(JWSAlgorithm.ES256).type(new JOSEObjectType(type));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"JWT", "at+jwt", "application/jwt", "application/at+jwt", "Application/AT+JWT"})
+    void theShortAndTheLongFormOfATypeAreAccepted(String type) throws Exception {
+        assertThat(caller(header(type)).who()).hasToString("client:orders");
+    }
+
+    @Test
+    void aTokenOfAnotherTypeIsRefusedAsSuch() {
+        assertThatThrownBy(() -> caller(header("logout+jwt"))).hasMessageContaining("typ is 'logout+jwt'");
+    }
+
+    @Test
+    void theKeySetNeedNotRepeatTheThumbprintInTheHeader() throws Exception {
+        assertThat(caller(header("JWT").x509CertSHA256Thumbprint(Base64URL.encode(new byte[32])))
+                        .who())
+                .hasToString("client:orders");
     }
 
     @Test
