@@ -52,7 +52,9 @@ final class PendingWrites {
 
     private synchronized List<Map.Entry<Long, CompletableFuture<Long>>> taken(
             NavigableMap<Long, CompletableFuture<Long>> range) {
-        List<Map.Entry<Long, CompletableFuture<Long>>> taken = List.copyOf(range.entrySet());
+        // Copies, because a TreeMap reuses the entry of a removed key for the next key.
+        List<Map.Entry<Long, CompletableFuture<Long>>> taken =
+                range.entrySet().stream().map(Map.Entry::copyOf).toList();
         range.clear();
         return taken;
     }
