@@ -13,7 +13,10 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.walnut.node.security.TlsContexts;
+import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.snapshot.SnapshotStore;
 import java.io.ObjectInputStream;
+import java.nio.file.Path;
 import org.apache.ratis.client.RaftClient;
 
 /** What this module's packages may know of. */
@@ -78,6 +81,16 @@ class ArchitectureTest {
             .orShould()
             .accessTargetWhere(target(nameMatching(
                     "toObject|toThrowable|bytes2Object|readObject|toRaftClientReply|toGroup(List|Info)Reply")));
+
+    /** An image can be as large as the state, and the heap has room for only one of them. */
+    @ArchTest
+    static final ArchRule imagesAreStreamed = noClasses()
+            .that()
+            .doNotBelongToAnyOf(SnapshotStore.class)
+            .should()
+            .callMethod(SnapshotImage.class, "read", Path.class)
+            .orShould()
+            .callMethod(SnapshotStore.class, "readLatest");
 
     @ArchTest
     static final ArchRule theSeamKnowsNothingOfUs = noClasses()

@@ -85,7 +85,7 @@ final class BackupRun implements AutoCloseable {
         try {
             List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch)));
             SnapshotImage image =
-                    SnapshotImage.read(archive.fetch(stored, scratch).getFirst());
+                    SnapshotImage.readHeader(archive.fetch(stored, scratch).getFirst());
             String history = HistoryId.in(image.configuration());
             requireSameHistory(snapshot, history);
             stored.addAll(Parallel.map(

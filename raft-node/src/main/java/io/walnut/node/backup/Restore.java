@@ -77,7 +77,7 @@ public final class Restore implements AutoCloseable {
     }
 
     private void load(Backup backup, RestoredMember member, Path directory) throws IOException, InterruptedException {
-        Set<String> needed = Set.copyOf(SnapshotImage.read(
+        Set<String> needed = Set.copyOf(SnapshotImage.readHeader(
                         archive.fetch(backup.files().subList(0, 1), directory).getFirst())
                 .segments());
         var _ = archive.fetch(

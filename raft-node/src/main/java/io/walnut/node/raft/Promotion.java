@@ -100,10 +100,7 @@ public final class Promotion {
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();
         LogsState state = new LogsState();
-        Optional<SnapshotImage> latest = snapshots.readLatest();
-        if (latest.isPresent()) {
-            state.load(latest.get().state());
-        }
+        Optional<SnapshotImage> latest = snapshots.loadLatest(state);
         try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
             long last = wal.endLsn() - 1;
             for (long lsn = latest.map(SnapshotImage::index).orElse(-1L) + 1; lsn < last; lsn++) {

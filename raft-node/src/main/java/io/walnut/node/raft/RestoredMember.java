@@ -37,9 +37,8 @@ public final class RestoredMember implements AutoCloseable {
 
     /** Begins with the snapshot in a directory. Its segments are linked, and their records are not read. */
     public void load(Path snapshot) throws IOException {
-        SnapshotImage image = SnapshotImage.read(snapshot.resolve(SnapshotImage.FILE_NAME));
+        SnapshotImage image = SnapshotImage.load(snapshot.resolve(SnapshotImage.FILE_NAME), state);
         image.requireCoveredIn(snapshot);
-        state.load(image.state());
         wal.adoptVerified(image.segments().stream().map(snapshot::resolve).toList(), image.index() + 1);
     }
 

@@ -176,10 +176,9 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     }
 
     private void loadLatest() throws IOException {
-        Optional<SnapshotImage> latest = snapshots.readLatest();
+        Optional<SnapshotImage> latest = snapshots.loadLatest(state);
         if (latest.isPresent()) {
             SnapshotImage image = latest.get();
-            state.load(image.state());
             configuration = image.configuration();
             setLastAppliedTermIndex(TermIndex.valueOf(image.term(), image.index()));
             bytesSinceSnapshot.set(0);

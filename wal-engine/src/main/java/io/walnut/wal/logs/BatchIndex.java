@@ -249,8 +249,8 @@ abstract class BatchIndex {
     }
 
     /** Returns the number of batches that {@link #each} passes on. */
-    final int count() {
-        int count = 0;
+    final long count() {
+        long count = 0;
         for (int i = 0; i < allChunks(); i++) {
             Walk walk = walk(i);
             while (walk.next()) {

@@ -363,7 +363,7 @@ final class LogState extends BatchIndex {
     }
 
     /** Returns the number of batches that {@link #eachLiveBatch} passes on. For the applying thread only. */
-    synchronized int liveBatches() {
+    synchronized long liveBatches() {
         return count();
     }
 

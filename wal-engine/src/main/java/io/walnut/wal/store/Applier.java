@@ -136,18 +136,20 @@ final class Applier implements DurableListener {
         }
     }
 
-    /** An image of the index after all commands below {@code nextLsn}. */
-    record Image(long nextLsn, ImageFiles.Parts bytes) {}
+    /** Receives the index after all commands below {@code nextLsn}. */
+    interface ImageWriter {
+        void write(long nextLsn, LogIndex index) throws IOException;
+    }
 
-    Image image() throws IOException {
+    /** Passes the index to {@code writer}, and applies nothing meanwhile. Returns the LSN of the next command. */
+    long save(ImageWriter writer) throws IOException {
         applying.lock();
         try {
             if (broken != null) {
                 throw broken;
             }
-            ImageFiles.Parts parts = new ImageFiles.Parts();
-            index.save(parts);
-            return new Image(appliedLsn, parts);
+            writer.write(appliedLsn, index);
+            return appliedLsn;
         } finally {
             applying.unlock();
         }

@@ -11,13 +11,14 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerImageException;
 import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -44,7 +45,6 @@ final class ImageFiles {
     private static final Logger LOG = LoggerFactory.getLogger(ImageFiles.class);
     private static final long MAGIC = 0x57414c4e55544958L; // "WALNUTIX"
     private static final int VERSION = 1;
-    private static final int HEADER_BYTES = 8 + 4 + 4 + 8;
     private static final int KEPT = 2;
     private static final int DIGITS = 20;
     private static final String SUFFIX = ".index";
@@ -156,16 +156,24 @@ final class ImageFiles {
         return newestBytes;
     }
 
+    /** Makes the commands of an image durable. */
+    interface Commands {
+        void makeDurableBelow(long nextLsn) throws IOException;
+    }
+
     /**
-     * Saves an image. It is durable on return. Older images, except the one before it, are deleted only after that.
+     * Saves an image of the applier's index, and returns its LSN. It is durable on return. Older images, except the one before
+     * it, are deleted only after that. Commands wait while the image is written, but not while it is synced.
      *
+     * @param commands called before the image gets its name, so that it has no commands that the WAL can still lose
      * @throws WalStorageFullException if there is no room for it; the existing images are kept
      */
-    void write(long nextLsn, Parts image) throws WalException {
+    long write(Applier applier, Commands commands) throws WalException {
         String what = "save an image of the named logs in " + storage.describe() + "; the existing images are kept: ";
         try {
-            replaceOldest(nextLsn, image);
+            return replaceOldest(applier, commands);
         } catch (WalException e) {
+            deleteTemporary(e);
             throw e;
         } catch (StorageFullException e) {
             deleteTemporary(e);
@@ -187,35 +195,38 @@ final class ImageFiles {
         }
     }
 
-    private void replaceOldest(long nextLsn, Parts image) throws IOException {
-        long at = HEADER_BYTES;
+    private long replaceOldest(Applier applier, Commands commands) throws IOException {
         if (storage.exists(TEMPORARY)) {
             storage.delete(TEMPORARY);
         }
+        long nextLsn;
+        long bytes;
         try (StorageFile file = storage.create(TEMPORARY)) {
-            ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES)
-                    .putLong(MAGIC)
-                    .putInt(VERSION)
-                    .putInt(crc(nextLsn))
-                    .putLong(nextLsn);
-            file.write(header.flip(), 0);
-            for (ByteBuffer part : image.parts()) {
-                int bytes = part.remaining();
-                file.write(part, at);
-                at += bytes;
-            }
+            FileOutput output = new FileOutput(file);
+            DataOutputStream out = new DataOutputStream(new BufferedOutputStream(output, PART_BYTES));
+            nextLsn = applier.save((lsn, index) -> {
+                out.writeLong(MAGIC);
+                out.writeInt(VERSION);
+                out.writeInt(crc(lsn));
+                out.writeLong(lsn);
+                index.save(out);
+            });
+            out.flush();
             file.sync();
+            bytes = output.at;
         }
+        commands.makeDurableBelow(nextLsn);
         storage.rename(TEMPORARY, name(nextLsn));
         storage.syncDirectory();
         damaged.remove(nextLsn);
-        newestBytes = at;
+        newestBytes = bytes;
         List<Long> kept = kept();
         for (long lsn : newestFirst()) {
             if (!kept.contains(lsn)) {
                 storage.delete(name(lsn));
             }
         }
+        return nextLsn;
     }
 
     private static int crc(long lsn) {
@@ -241,31 +252,23 @@ final class ImageFiles {
         return String.format(Locale.ROOT, "%020d%s", lsn, SUFFIX);
     }
 
-    /** An image in memory, in parts. Commands wait while it is built, but not while it is written to the disk. */
-    static final class Parts extends OutputStream {
-        private final List<ByteBuffer> parts = new ArrayList<>();
+    private static final class FileOutput extends OutputStream {
+        private final StorageFile file;
+        private long at;
+
+        FileOutput(StorageFile file) {
+            this.file = file;
+        }
 
         @Override
-        public void write(int b) {
+        public void write(int b) throws IOException {
             write(new byte[] {(byte) b}, 0, 1);
         }
 
         @Override
-        public void write(byte[] source, int from, int length) {
-            int done = 0;
-            while (done < length) {
-                if (parts.isEmpty() || !parts.getLast().hasRemaining()) {
-                    parts.add(ByteBuffer.allocate(PART_BYTES));
-                }
-                ByteBuffer part = parts.getLast();
-                int now = Math.min(part.remaining(), length - done);
-                part.put(source, from + done, now);
-                done += now;
-            }
-        }
-
-        List<ByteBuffer> parts() {
-            return parts.stream().map(part -> part.duplicate().flip()).toList();
+        public void write(byte[] source, int from, int length) throws IOException {
+            file.write(ByteBuffer.wrap(source, from, length), at);
+            at += length;
         }
     }
 

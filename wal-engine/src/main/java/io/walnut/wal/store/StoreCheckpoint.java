@@ -34,10 +34,10 @@ final class StoreCheckpoint {
     /**
      * Creates the copy.
      *
-     * @param image image of the index; the caller ensures that the records it needs are not trimmed meanwhile
+     * @param applier has the index; the caller ensures that no records are trimmed meanwhile
      * @param target appears only when the whole copy is durable
      */
-    static void make(Wal wal, Applier.Image image, Path target) throws IOException {
+    static void make(Wal wal, Applier applier, Path target) throws IOException {
         Path absolute = target.toAbsolutePath();
         Path making = absolute.resolveSibling(absolute.getFileName() + ".making");
         if (Files.exists(absolute)) {
@@ -47,7 +47,7 @@ final class StoreCheckpoint {
         try {
             Path links = Files.createDirectory(making.resolve("links"));
             Path store = Files.createDirectory(making.resolve("store"));
-            fill(store, wal.checkpoint(links), image);
+            fill(store, links, wal, applier);
             Files.move(store, absolute, StandardCopyOption.ATOMIC_MOVE);
             try (Storage beside = FileChannelStorage.existing(absolute)) {
                 beside.syncOutside(absolute.resolveSibling("."));
@@ -57,12 +57,15 @@ final class StoreCheckpoint {
         }
     }
 
-    private static void fill(Path directory, Checkpoint checkpoint, Applier.Image image) throws IOException {
+    private static void fill(Path directory, Path links, Wal wal, Applier applier) throws IOException {
         Storage storage = FileChannelStorage.at(directory);
         // Not the options of the store, whose observer must not be notified of the copy. Small sizes, because nothing
         // is appended.
         WalOptions options = WalOptions.defaults().withSizes(1 << 20, 1 << 16, 1 << 20);
         try (Wal copy = Wal.open(storage, options)) {
+            // The image comes first, so that the segments have all its commands. Nothing opens the copy in between.
+            long _ = new ImageFiles(storage).write(applier, _ -> {});
+            Checkpoint checkpoint = wal.checkpoint(links);
             if (checkpoint.segments().isEmpty()) {
                 copy.reset(checkpoint.endLsn());
             } else {
@@ -72,7 +75,6 @@ final class StoreCheckpoint {
                 copy.adopt(segments, checkpoint.endLsn());
                 copy.trimBefore(checkpoint.startLsn());
             }
-            new ImageFiles(storage).write(image.nextLsn(), image.bytes());
         }
     }
 

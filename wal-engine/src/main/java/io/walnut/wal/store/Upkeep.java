@@ -96,7 +96,7 @@ final class Upkeep {
         running.lock(); // so that upkeep does not trim records that the image needs before they are linked
         try {
             store.checkOpen();
-            StoreCheckpoint.make(wal, applier.image(), target);
+            StoreCheckpoint.make(wal, applier, target);
         } finally {
             running.unlock();
         }
@@ -120,13 +120,10 @@ final class Upkeep {
     }
 
     private void saveImage() throws IOException {
-        Applier.Image image = applier.image();
-        if (image.nextLsn() == imageLsn) {
-            return;
+        // Also fails if a command was applied in part.
+        if (applier.save((_, _) -> {}) != imageLsn) {
+            imageLsn = images.write(applier, nextLsn -> wal.awaitDurable(nextLsn - 1));
         }
-        wal.awaitDurable(image.nextLsn() - 1); // so that the image has no commands that the WAL can still lose
-        images.write(image.nextLsn(), image.bytes());
-        imageLsn = image.nextLsn();
     }
 
     /**

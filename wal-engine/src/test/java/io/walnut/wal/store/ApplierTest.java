@@ -89,7 +89,7 @@ class ApplierTest {
         assertThat(broken).isCompletedExceptionally();
         assertThat(next).isCompletedExceptionally();
         assertThat(index.size()).isZero();
-        assertThatThrownBy(applier::image).isInstanceOf(WalPoisonedException.class);
+        assertThatThrownBy(() -> applier.save((_, _) -> {})).isInstanceOf(WalPoisonedException.class);
     }
 
     /** Stands for an error, such as one of memory. */

@@ -3,7 +3,6 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
@@ -56,7 +55,7 @@ final class SnapshotFiles {
         for (Path snapshot : list(snapshots)) {
             try {
                 for (String segment :
-                        SnapshotImage.read(snapshot.resolve(IMAGE)).segments()) {
+                        SnapshotImage.readHeader(snapshot.resolve(IMAGE)).segments()) {
                     long _ = Files.size(snapshot.resolve(segment));
                 }
             } catch (IOException e) {
@@ -96,8 +95,8 @@ final class SnapshotFiles {
         for (Path copy : list(spare)) {
             Path image = snapshots.resolve(copy.getFileName()).resolve(IMAGE);
             try {
-                var _ = SnapshotImage.read(copy);
-                DurableFiles.replace(image, ByteBuffer.wrap(Files.readAllBytes(copy)));
+                var _ = SnapshotImage.readHeader(copy);
+                DurableFiles.replaceWithCopy(image, copy);
                 LOG.warn("{} was restored from {}", image, copy);
                 return true;
             } catch (IOException e) {

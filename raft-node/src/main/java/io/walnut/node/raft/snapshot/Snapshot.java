@@ -33,14 +33,7 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
         List<FileInfo> files = Stream.concat(Stream.of(SnapshotImage.FILE_NAME), image.segments().stream())
                 .map(name -> new FileInfo(directory.resolve(name).toAbsolutePath(), null))
                 .toList();
-        SnapshotImage head = new SnapshotImage(
-                image.term(),
-                image.index(),
-                image.neededLsn(),
-                image.configuration(),
-                image.segments(),
-                ByteBuffer.allocate(0));
-        return new Snapshot(directory, head, new FileListSnapshotInfo(files, image.term(), image.index()));
+        return new Snapshot(directory, image, new FileListSnapshotInfo(files, image.term(), image.index()));
     }
 
     /** Durably writes a snapshot into an empty directory, and returns its image without the state. */
@@ -90,9 +83,8 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
         return bytes.hasRemaining() ? Optional.of(EntryBytes.decode(bytes)) : Optional.empty();
     }
 
-    /** Reads the image with its state. */
-    SnapshotImage read() throws IOException {
-        return SnapshotImage.read(directory.resolve(SnapshotImage.FILE_NAME));
+    Path imageFile() {
+        return directory.resolve(SnapshotImage.FILE_NAME);
     }
 
     List<Path> segments() {

@@ -65,7 +65,7 @@ public record SnapshotFile(String name, long bytes, String stamp) {
     /** Checks a copy against the checksums that the file got when it was written. Returns its LSNs; an image has none. */
     public LsnRange verify(Path copy) throws IOException {
         if (name.equals(SnapshotImage.FILE_NAME)) {
-            SnapshotImage _ = SnapshotImage.read(copy);
+            SnapshotImage _ = SnapshotImage.readHeader(copy);
             return new LsnRange(0, 0);
         }
         return SegmentFile.verify(copy);

@@ -1,15 +1,20 @@
 package io.walnut.node.raft.snapshot;
 
+import com.google.common.io.ByteStreams;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.tool.SegmentFile;
+import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,7 +41,7 @@ import java.util.zip.CheckedOutputStream;
  * @param neededLsn the lowest LSN that the state needs, or {@code Long.MAX_VALUE} if it needs none
  * @param configuration the serialized configuration entry in force, or empty if none has been applied yet
  * @param segments the names of the WAL segments in the same directory, in LSN order
- * @param state the state as {@link ReplicatedState#save} writes it
+ * @param state the state as {@link ReplicatedState#save} writes it; empty unless the image comes from {@link #read}
  */
 public record SnapshotImage(
         long term, long index, long neededLsn, ByteBuffer configuration, List<String> segments, ByteBuffer state) {
@@ -100,14 +105,51 @@ public record SnapshotImage(
     }
 
     /**
-     * Reads and verifies a file.
+     * Verifies a file of any size, and returns its fields with an empty state.
      *
      * @throws IOException if it is damaged or not a snapshot
      */
+    public static SnapshotImage readHeader(Path file) throws IOException {
+        try (FileChannel channel = FileChannel.open(file)) {
+            return parseHeader(verified(file, channel));
+        }
+    }
+
+    /** Like {@link #readHeader}, and also streams the state into {@code target}, which a damaged file leaves unchanged. */
+    public static SnapshotImage load(Path file, ReplicatedState target) throws IOException {
+        try (FileChannel channel = FileChannel.open(file)) {
+            return load(file, channel, target);
+        }
+    }
+
+    /** Loads a file that is already open, and may have been moved since. */
+    static SnapshotImage load(Path file, FileChannel channel, ReplicatedState target) throws IOException {
+        DataInputStream in = verified(file, channel);
+        SnapshotImage header = parseHeader(in);
+        target.load(in);
+        return header;
+    }
+
+    /**
+     * Like {@link #readHeader}, and also copies the state into the heap. This suits only small states, so a node does not use it.
+     */
     public static SnapshotImage read(Path file) throws IOException {
-        ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(file));
-        int end = in.limit() - Integer.BYTES;
-        int magic = end >= Integer.BYTES && in.getInt(end) == crc(in.slice(0, end)) ? in.getInt() : 0;
+        try (FileChannel channel = FileChannel.open(file)) {
+            DataInputStream in = verified(file, channel);
+            SnapshotImage header = parseHeader(in);
+            ByteBuffer state = ByteBuffer.wrap(in.readAllBytes()).asReadOnlyBuffer();
+            return new SnapshotImage(
+                    header.term, header.index, header.neededLsn, header.configuration, header.segments, state);
+        }
+    }
+
+    /**
+     * Checks the checksum and the version, and returns the bytes between the magic and the checksum. The file is read twice, so
+     * that no length is trusted and no state is replaced before the checksum is known to be right.
+     */
+    private static DataInputStream verified(Path file, FileChannel channel) throws IOException {
+        long end = channel.size() - Integer.BYTES;
+        int magic = end >= Integer.BYTES && intAt(channel, end) == crc(channel, end) ? intAt(channel, 0) : 0;
         if (magic >>> Byte.SIZE == MAGIC >>> Byte.SIZE && magic > MAGIC) {
             throw new UnsupportedVersionException(file + ": the snapshot has version " + (magic - MAGIC + 1)
                     + ", but this program reads version 1; use a newer Walnut");
@@ -115,26 +157,27 @@ public record SnapshotImage(
         if (magic != MAGIC) {
             throw new WalCorruptException(file + ": the snapshot is damaged: its checksum or its format is wrong");
         }
-        in.limit(end);
-        long term = in.getLong();
-        long index = in.getLong();
-        long neededLsn = in.getLong();
-        ByteBuffer configuration = take(in, in.getInt());
-        int count = in.getInt();
-        List<String> segments = new ArrayList<>();
-        for (int i = 0; i < count; i++) {
-            segments.add(StandardCharsets.UTF_8
-                    .decode(take(in, Short.toUnsignedInt(in.getShort())))
-                    .toString());
-        }
-        return new SnapshotImage(
-                term, index, neededLsn, configuration, segments, in.slice().asReadOnlyBuffer());
+        return new DataInputStream(new BufferedInputStream(range(channel, Integer.BYTES, end), BUFFER_BYTES));
     }
 
-    private static ByteBuffer take(ByteBuffer in, int length) {
-        ByteBuffer part = in.slice(in.position(), length).asReadOnlyBuffer();
-        in.position(in.position() + length);
-        return part;
+    private static SnapshotImage parseHeader(DataInputStream in) throws IOException {
+        long term = in.readLong();
+        long index = in.readLong();
+        long neededLsn = in.readLong();
+        ByteBuffer configuration = ByteBuffer.wrap(in.readNBytes(in.readInt())).asReadOnlyBuffer();
+        List<String> segments = new ArrayList<>();
+        for (int left = in.readInt(); left > 0; left--) {
+            segments.add(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8));
+        }
+        return new SnapshotImage(term, index, neededLsn, configuration, segments, ByteBuffer.allocate(0));
+    }
+
+    private static InputStream range(FileChannel channel, long from, long to) throws IOException {
+        return ByteStreams.limit(Channels.newInputStream(channel.position(from)), to - from);
+    }
+
+    private static int intAt(FileChannel channel, long position) throws IOException {
+        return new DataInputStream(range(channel, position, position + Integer.BYTES)).readInt();
     }
 
     private static byte[] bytes(ByteBuffer buffer) {
@@ -143,9 +186,13 @@ public record SnapshotImage(
         return bytes;
     }
 
-    private static int crc(ByteBuffer bytes) {
+    private static int crc(FileChannel channel, long end) throws IOException {
         CRC32C crc = new CRC32C();
-        crc.update(bytes);
+        InputStream in = range(channel, 0, end);
+        byte[] buffer = new byte[BUFFER_BYTES];
+        for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
+            crc.update(buffer, 0, read);
+        }
         return (int) crc.getValue();
     }
 }

@@ -207,7 +207,7 @@ public final class SnapshotReceiver {
             for (SnapshotFile file : done.files) {
                 Path _ = Snapshot.link(finished(file), links.resolve(file.name()));
             }
-            SnapshotImage.read(links.resolve(SnapshotImage.FILE_NAME)).requireCoveredIn(links);
+            SnapshotImage.readHeader(links.resolve(SnapshotImage.FILE_NAME)).requireCoveredIn(links);
             DurableFiles.syncDirectory(links);
             Files.move(links, target, StandardCopyOption.ATOMIC_MOVE);
         }

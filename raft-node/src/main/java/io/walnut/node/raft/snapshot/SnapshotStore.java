@@ -9,6 +9,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -158,7 +159,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         List<Path> damaged = new ArrayList<>();
         for (Path directory : subdirectories(snapshots)) {
             try {
-                found.add(Snapshot.of(directory, SnapshotImage.read(directory.resolve(SnapshotImage.FILE_NAME))));
+                found.add(Snapshot.of(directory, SnapshotImage.readHeader(directory.resolve(SnapshotImage.FILE_NAME))));
             } catch (UnsupportedVersionException e) {
                 throw e;
             } catch (IOException e) {
@@ -226,9 +227,28 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         return valid.getFirst().linkInto(target, wal);
     }
 
-    /** Reads the latest snapshot, including its state. */
+    /** Streams the state of the latest snapshot into {@code state}, and returns its header. Empty if there is no snapshot. */
+    public Optional<SnapshotImage> loadLatest(ReplicatedState state) throws IOException {
+        Path file;
+        FileChannel channel;
+        synchronized (
+                this) { // only to open the file: loading can take long, and Ratis waits here with the server's lock
+            if (valid.isEmpty()) {
+                return Optional.empty();
+            }
+            file = valid.getFirst().imageFile();
+            channel = FileChannel.open(file);
+        }
+        try (channel) {
+            return Optional.of(SnapshotImage.load(file, channel, state));
+        }
+    }
+
+    /** Reads the latest snapshot with {@link SnapshotImage#read}, which suits only small states. */
     public synchronized Optional<SnapshotImage> readLatest() throws IOException {
-        return valid.isEmpty() ? Optional.empty() : Optional.of(valid.getFirst().read());
+        return valid.isEmpty()
+                ? Optional.empty()
+                : Optional.of(SnapshotImage.read(valid.getFirst().imageFile()));
     }
 
     /**

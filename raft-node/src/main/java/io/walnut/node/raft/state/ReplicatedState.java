@@ -1,6 +1,7 @@
 package io.walnut.node.raft.state;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 
@@ -26,4 +27,9 @@ public interface ReplicatedState {
 
     /** Replaces the state with a saved one. */
     void load(ByteBuffer image) throws IOException;
+
+    /** Replaces the state with the one in a stream. The default buffers it, so a state that can be large must override this. */
+    default void load(InputStream image) throws IOException {
+        load(ByteBuffer.wrap(image.readAllBytes()));
+    }
 }

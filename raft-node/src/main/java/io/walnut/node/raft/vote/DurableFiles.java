@@ -35,6 +35,15 @@ public final class DurableFiles {
         syncDirectory(parent(file));
     }
 
+    /** Like {@link #replace}, with the content of another file, which may be too large for the heap. */
+    public static void replaceWithCopy(Path file, Path source) throws IOException {
+        Path fresh = file.resolveSibling(file.getFileName() + ".new");
+        Files.copy(source, fresh, StandardCopyOption.REPLACE_EXISTING);
+        syncTree(fresh);
+        Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        syncDirectory(parent(file));
+    }
+
     /** Reads a file that begins with the CRC32C of the rest, three letters and a version digit. Refuses an intact one of a newer version. */
     static ByteBuffer readUnlessNewer(Path file, int magic) throws IOException {
         ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);

@@ -10,15 +10,19 @@ import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
+import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalOptions;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.zip.CRC32C;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
@@ -64,6 +68,9 @@ class SnapshotStoreTest {
         RecordingState loaded = new RecordingState();
         loaded.load(again.readLatest().orElseThrow().state());
         assertThat(loaded.commands()).isEqualTo(state.commands());
+        RecordingState streamed = new RecordingState();
+        assertThat(again.loadLatest(streamed)).map(SnapshotImage::index).hasValue(4L);
+        assertThat(streamed.commands()).isEqualTo(state.commands());
     }
 
     @Test
@@ -94,8 +101,26 @@ class SnapshotStoreTest {
             byte[] bad = good.clone();
             bad[i] ^= 0x10;
             Files.write(image, bad);
-            assertThatThrownBy(() -> SnapshotImage.read(image)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> SnapshotImage.readHeader(image)).isInstanceOf(WalCorruptException.class);
+            Files.write(image, Arrays.copyOf(good, i));
+            assertThatThrownBy(() -> SnapshotImage.readHeader(image)).isInstanceOf(WalCorruptException.class);
         }
+    }
+
+    @Test
+    void anImageMayBeLargerThan2GiB() throws IOException {
+        Path image = imageOf("2-4", TermIndex.valueOf(2, 4));
+        CRC32C crc = new CRC32C();
+        crc.update(Files.readAllBytes(image));
+        byte[] zeros = new byte[1 << 20];
+        for (int i = 0; i < 2048; i++) {
+            crc.update(zeros);
+        }
+        try (RandomAccessFile sparse = new RandomAccessFile(image.toFile(), "rw")) {
+            sparse.seek(sparse.length() + (1L << 31));
+            sparse.writeInt((int) crc.getValue());
+        }
+        assertThat(reopened().latest()).hasValue(TermIndex.valueOf(2, 4));
     }
 
     @Test
