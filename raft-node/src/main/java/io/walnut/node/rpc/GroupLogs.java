@@ -37,6 +37,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
@@ -44,6 +45,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Serves the named logs from this node's member of the Raft group. */
 public final class GroupLogs implements NodeLogs, AutoCloseable {
+
+    /** While the disks are full, cursors, leases and producers may use an eighth of a segment at each leader. */
+    private static final int RESERVE_DIVISOR = 8;
+
+    /** An entry that is synced alone fills a whole block of the WAL. */
+    private static final int ENTRY_PADDING_BYTES = 4096;
 
     private final RaftGroupNode group;
     private final LogView view;
@@ -59,6 +66,9 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
 
     /** Why the cluster accepts no records, or empty if it does. Set by the thread that monitors the members' disks. */
     private volatile String groupFull = "";
+
+    /** The bytes that cursors, leases and producers have asked for since the disks last had room. */
+    private final AtomicLong reserveUsedBytes = new AtomicLong();
 
     public GroupLogs(RaftGroupNode group, NodeConfig config, String version, NodeMetrics metrics, InstantSource clock) {
         this.group = group;
@@ -241,6 +251,28 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         if (!why.isEmpty()) {
             throw RequestException.of(ErrorCode.ERROR_CODE_STORAGE_FULL, why);
         }
+        if (reserveUsedBytes.get() != 0) {
+            reserveUsedBytes.set(0);
+        }
+    }
+
+    /**
+     * Decides whether a command is accepted while the disks are full. Consumers must be able to go on, because their progress is
+     * what allows a log to be trimmed. But they could fill the rest of the WAL, and then no trim could be stored, so they get only a
+     * share of it.
+     */
+    private boolean isAcceptedWhileFull(Command command) {
+        return switch (command) {
+            case Command.Transaction transaction when !transaction.items().isEmpty() -> false;
+            case Command.Transaction transaction
+            when transaction.moves().stream().allMatch(move -> move.offset() == Command.NO_CURSOR) -> true;
+            case Command.Lease lease when lease.durationMs() == 0 -> true;
+            case Command.OpenProducer producer when producer.remove() -> true;
+            default -> {
+                long bytes = (long) command.encode().remaining() + ENTRY_PADDING_BYTES;
+                yield reserveUsedBytes.addAndGet(bytes) <= config.segmentBytes() / RESERVE_DIVISOR;
+            }
+        };
     }
 
     @Override
@@ -306,7 +338,13 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
 
     @Override
     public CompletableFuture<Result> apply(Command command) throws RequestException {
-        requireRoom();
+        try {
+            requireRoom();
+        } catch (RequestException full) {
+            if (!isAcceptedWhileFull(command)) {
+                throw full;
+            }
+        }
         return submit(command);
     }
 
@@ -348,8 +386,8 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     public CompletableFuture<Created> create(String name, Map<Setting, Long> settings, boolean ifAbsent) {
         try {
             requireRoom();
-        } catch (RequestException e) {
-            return CompletableFuture.failedFuture(e);
+        } catch (RequestException full) {
+            return createWhileFull(name, ifAbsent, full);
         }
         Command create = settings.values().stream().allMatch(value -> value == 0)
                 ? new Command.Create(clock.millis(), name)
@@ -362,6 +400,18 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
                         find(name).orElseThrow(() -> new CompletionException(RequestException.notFound(name))), false);
             }
             throw new CompletionException(failure);
+        });
+    }
+
+    /** Answers for a log that exists without writing an entry. The barrier keeps a deposed leader from answering wrongly. */
+    private CompletableFuture<Created> createWhileFull(String name, boolean ifAbsent, RequestException full) {
+        return readBarrier().thenApply(_ -> {
+            LogInfo log = find(name).orElseThrow(() -> new CompletionException(full));
+            if (!ifAbsent) {
+                throw new CompletionException(
+                        RequestException.of(ErrorCode.ERROR_CODE_LOG_EXISTS, "log '" + name + "' already exists"));
+            }
+            return new Created(log, false);
         });
     }
 

@@ -1,6 +1,7 @@
 package io.walnut.node.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.walnut.node.config.NodeConfig;
@@ -16,6 +17,7 @@ import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.Result;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -48,6 +50,8 @@ class GroupLogsTest {
                         "n1",
                         "node.data-dir",
                         directory.toString(),
+                        "wal.segment-size",
+                        "16MiB",
                         "cluster.id",
                         "test",
                         "cluster.peers",
@@ -126,5 +130,61 @@ class GroupLogsTest {
         LogInfo another = threeRecords();
         assertThat(another.id()).isNotEqualTo(before.id());
         assertThat(failureOfRead(before, 0).getCode()).isEqualTo(ErrorCode.ERROR_CODE_LOG_NOT_FOUND);
+    }
+
+    @Test
+    void anExistingLogIsFoundByCreateWhileTheDisksAreFull() {
+        LogInfo log = threeRecords();
+        logs.groupFull("the disks are full");
+
+        assertThat(logs.create("log", Map.of(), true).join()).isEqualTo(new NodeLogs.Created(log, false));
+        assertThatThrownBy(logs.create("log", Map.of(), false)::join).hasRootCauseMessage("log 'log' already exists");
+        assertThatThrownBy(logs.create("new", Map.of(), true)::join).hasRootCauseMessage("the disks are full");
+    }
+
+    @Test
+    void consumersGoOnWhileTheDisksAreFullButLeaveRoomForTrims() throws Exception {
+        logs.upgrade().join();
+        long id = threeRecords().id();
+        Command lease = new Command.Lease(1, id, "leased", "worker", 60_000, Command.NO_EPOCH);
+        EncodedBatch batch = Batches.of("d");
+        AppendItem item = new AppendItem(
+                id, 0, 0, 0, 1, batch.getCrc32C(), batch.getRecords().asReadOnlyByteBuffer());
+        logs.groupFull("the disks are full");
+
+        assertThatThrownBy(() -> logs.apply(new Command.Transaction(1, List.of(item), List.of())))
+                .hasMessage("the disks are full");
+        long epoch = ((Result.Leased) logs.apply(lease).join()).epoch();
+        var opened = (Result.Opened)
+                logs.apply(new Command.OpenProducer(id, 7, 0, false)).join();
+        logs.apply(new Command.ResolveProducer(id, 7, opened.epoch(), 0)).join();
+        logs.apply(move(id, 2)).join();
+        assertThat(logs.details("log").orElseThrow().cursors()).containsEntry("reader", 2L);
+
+        assertThatThrownBy(() -> {
+                    for (int blocks = 0; blocks < (16 << 20) / 8 / 4096; blocks++) {
+                        logs.apply(move(id, 3)).join();
+                    }
+                })
+                .hasMessage("the disks are full");
+
+        logs.apply(new Command.Lease(1, id, "leased", "worker", 0, epoch)).join();
+        logs.apply(new Command.OpenProducer(id, 7, 0, true)).join();
+        logs.apply(move(id, Command.NO_CURSOR)).join();
+        assertThat(logs.cursors("log")).doesNotContainKey("reader");
+        assertThat(logs.change(new Command.Trim("log", id, 3)).join().startOffset())
+                .isEqualTo(3);
+
+        logs.groupFull("");
+        logs.apply(move(id, 3)).join();
+        logs.groupFull("the disks are full again");
+        assertThat(logs.apply(lease).join()).isInstanceOf(Result.Leased.class);
+    }
+
+    private static Command move(long logId, long offset) {
+        return new Command.Transaction(
+                1,
+                List.of(),
+                List.of(new Command.CursorMove(logId, "reader", Command.ANY_OFFSET, offset, Command.NO_EPOCH)));
     }
 }
