@@ -74,13 +74,18 @@ final class Quotas implements ServerInterceptor {
                 || use.policy.maxBytesPerSecond() > 0;
     }
 
-    /** Counts a request of the current client, with the batches that it appends. A refused request costs nothing. */
+    /** Counts a request of the current client, once for each batch that it appends. A refused request costs nothing. */
     void admit(List<Use> uses) throws RequestException {
         String client = CLIENT.get();
         List<Charge> charges = new ArrayList<>();
         if (limits.requests() > 0) {
             charges.add(new Charge(
-                    requests, client, client, limits.requests(), 1, "requests per second (quota.client-requests)"));
+                    requests,
+                    client,
+                    client,
+                    limits.requests(),
+                    Math.max(1, uses.size()),
+                    "requests per second (quota.client-requests)"));
         }
         for (Use use : uses) {
             if (limits.bytes() > 0) {
