@@ -36,7 +36,7 @@ final class CursorCommand implements Runnable {
         throw UsageErrors.verbMissing(spec);
     }
 
-    private static Map<String, @Nullable Object> row(String cursor, long offset, long lag) {
+    private static Map<String, @Nullable Object> row(String cursor, long offset, @Nullable Long lag) {
         Map<String, @Nullable Object> row = new LinkedHashMap<>();
         row.put("cursor", cursor);
         row.put("offset", offset);
@@ -103,8 +103,15 @@ final class CursorCommand implements Runnable {
                 UsageErrors.require(client.spec, "--expect", expected, 0);
             }
             walnut.commitCursor(CursorMove.of(log, cursor, expected == null ? -1 : expected, offset));
+            // Another client may have moved or removed the cursor since; the row shows an offset and the lag at that
+            // offset.
             client.output.print(
-                    terminal, row(cursor, offset, walnut.describe(log).endOffset() - offset));
+                    terminal,
+                    walnut.cursors(log).stream()
+                            .filter(now -> now.name().equals(cursor))
+                            .findAny()
+                            .map(now -> row(cursor, now.offset(), now.lag()))
+                            .orElseGet(() -> row(cursor, offset, null)));
         }
     }
 

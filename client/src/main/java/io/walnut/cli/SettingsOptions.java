@@ -24,7 +24,7 @@ final class SettingsOptions {
             names = "--max-records",
             paramLabel = "N",
             converter = CountConverter.class,
-            description = "Delete the oldest records when there are more; none for no limit.")
+            description = "Delete the oldest records when there are more, counting compacted ones; none for no limit.")
     @Nullable
     Long maxRecords;
 

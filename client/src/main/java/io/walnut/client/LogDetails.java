@@ -10,7 +10,7 @@ import java.util.TreeMap;
  *
  * @param log its offsets and state
  * @param settings what happens to it by itself
- * @param bytes size of the batches with records that can be read, as they were sent
+ * @param bytes size of the batches with records that can be read, after compression
  * @param writerEpoch lowest writer epoch that may append, or 0 if no writer has used one
  * @param cursorInfos the cursors, sorted by name
  * @param compactedRecords number of records between the start and the end of the log that compactions have removed
@@ -28,7 +28,7 @@ public record LogDetails(
 
     static LogDetails of(io.walnut.protocol.v1.LogInfo log, io.walnut.protocol.v1.LogDetails details) {
         List<CursorInfo> cursors = details.getCursorsList().stream()
-                .map(cursor -> CursorInfo.of(cursor, log.getEndOffset()))
+                .map(cursor -> CursorInfo.of(cursor, log))
                 .toList();
         return new LogDetails(
                 LogInfo.of(log),

@@ -85,6 +85,10 @@ record LogRoutes(NodeLogs logs) {
                 .forEach(cursor -> cursors.addObject()
                         .put("name", cursor.getKey())
                         .put("offset", cursor.getValue().offset())
+                        .put(
+                                "lag",
+                                logs.recordsFrom(
+                                        details.info(), cursor.getValue().offset()))
                         .put("moved_ms", cursor.getValue().movedMs()));
         markIfStale(answer);
     }
@@ -117,11 +121,12 @@ record LogRoutes(NodeLogs logs) {
         }
     }
 
-    private static void put(LogInfo log, ObjectNode json) {
+    private void put(LogInfo log, ObjectNode json) {
         json.put("name", log.name())
                 .put("id", log.id())
                 .put("start_offset", log.startOffset())
                 .put("end_offset", log.endOffset())
+                .put("record_count", logs.recordsFrom(log, 0))
                 .put("sealed", log.sealed())
                 .put("created_ms", log.createdMs())
                 .put("last_append_ms", log.lastAppendMs());

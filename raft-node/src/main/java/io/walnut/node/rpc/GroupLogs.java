@@ -191,6 +191,23 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
+    public long recordsFrom(LogInfo log, long offset) {
+        return pages.index()
+                .span(log.id(), 0, 0)
+                .map(now -> {
+                    long from =
+                            Math.min(log.endOffset(), Math.max(offset, now.log().startOffset()));
+                    return log.endOffset()
+                            - from
+                            - now.compaction()
+                                    .removed()
+                                    .within(from, log.endOffset())
+                                    .offsets();
+                })
+                .orElse(0L);
+    }
+
+    @Override
     public long writerEpoch(long logId) {
         return pages.index().writerEpoch(logId);
     }

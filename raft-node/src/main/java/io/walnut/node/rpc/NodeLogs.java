@@ -106,6 +106,9 @@ public interface NodeLogs {
     /** Returns the number of records between the start and the end of a log that compactions have removed. */
     long compactedRecords(long logId);
 
+    /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
+    long recordsFrom(LogInfo log, long offset);
+
     /** Compacts a log by key, up to its present end. */
     CompletableFuture<?> compact(long logId);
 

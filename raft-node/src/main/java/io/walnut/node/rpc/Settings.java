@@ -61,6 +61,7 @@ final class Settings {
             Cursor.Builder cursor = answer.addCursorsBuilder()
                     .setName(name)
                     .setOffset(state.offset())
+                    .setLag(logs.recordsFrom(details.info(), state.offset()))
                     .setMovedMs(state.movedMs());
             if (state.isLeased(nowMs)) {
                 cursor.setLeaseOwner(state.owner()).setLeaseExpiresMs(state.leaseExpiresMs());

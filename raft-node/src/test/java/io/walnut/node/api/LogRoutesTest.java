@@ -4,7 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.walnut.client.CursorInfo;
 import io.walnut.client.Header;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import java.nio.file.Path;
@@ -189,5 +191,23 @@ class LogRoutesTest {
             strings = {"/console/../HttpPort.class", "/console/%2e%2e/x.js", "/console/", "/console/none.js", "//"})
     void onlyTheFilesOfThePageAreServed(String path) {
         assertThat(nodes.send(1, "GET " + path, "").status()).isEqualTo(404);
+    }
+
+    @Test
+    void countsAndLagsLeaveOutTrimmedAndCompactedRecords() {
+        walnut.createLog("table", LogSettings.KEEP_ALL.withCompactByKey(true));
+        walnut.append(
+                "table",
+                "abcccccdde"
+                        .chars()
+                        .mapToObj(key -> Record.of(new byte[] {(byte) key}, new byte[1]))
+                        .toArray(Record[]::new));
+        List.of(0, 4, 7, 10).forEach(offset -> walnut.commitCursor("table", "at-%02d".formatted(offset), offset));
+        walnut.compact("table");
+        walnut.trim("table", 1); // leaves the offsets 1, 6, 8 and 9
+
+        assertThat(walnut.cursors("table")).extracting(CursorInfo::lag).containsExactly(4L, 3L, 2L, 0L);
+        assertThat(get("log?log=table").findValuesAsText("lag")).containsExactly("4", "3", "2", "0");
+        assertThat(get("logs?prefix=table").findValuesAsText("record_count")).containsExactly("4");
     }
 }

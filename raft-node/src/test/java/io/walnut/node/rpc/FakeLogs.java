@@ -339,6 +339,11 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
+    public long recordsFrom(LogInfo log, long offset) {
+        return log.endOffset() - Math.max(offset, log.startOffset());
+    }
+
+    @Override
     public long compactedRecords(long logId) {
         return 0;
     }

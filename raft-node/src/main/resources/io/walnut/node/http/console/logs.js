@@ -54,7 +54,7 @@ async function refreshList() {
   show($('log-list'), answer.logs.map(log => h('li', {'data-key': log.name},
     h('a', {'href': '#logs/' + log.name, 'aria-current': log.name === open.name ? 'true' : undefined},
       h('span', {class: grew(log) ? 'name growing' : 'name'}, visible(log.name)), ' ',
-      h('span', {class: 'muted', title: 'records'}, log.sealed && 'sealed · ', compact(log.end_offset - log.start_offset))))));
+      h('span', {class: 'muted', title: 'records'}, log.sealed && 'sealed · ', compact(log.record_count))))));
   ends = new Map(answer.logs.map(log => [log.id, log.end_offset]));
   page.next = answer.next_after;
   $('more-logs').hidden = page.next === undefined;
@@ -87,13 +87,13 @@ function details(log) {
   const {settings} = log;
   const limits = [
     settings.max_age_ms > 0 && span(settings.max_age_ms),
-    settings.max_records > 0 && count(settings.max_records, 'record'),
+    settings.max_records > 0 && count(settings.max_records, settings.compact_by_key ? 'offset' : 'record'),
     settings.max_bytes > 0 && size(settings.max_bytes),
     settings.compact_by_key && 'latest of each key',
   ].filter(Boolean);
   return [
     facts([
-      ['Records', number(log.end_offset - log.start_offset - log.compacted_records)],
+      ['Records', number(log.record_count)],
       ['First offset', number(log.start_offset)],
       ['Next offset', log.sealed ? 'sealed' : number(log.end_offset)],
       ['Size', size(log.bytes)],
@@ -103,7 +103,7 @@ function details(log) {
     log.cursor_count > 0 && h('details', {class: 'cursors'},
       h('summary', {}, count(log.cursor_count, 'cursor')),
       h('ul', {}, log.cursors.map(cursor => h('li', {},
-        h('span', {class: 'data'}, visible(cursor.name)), ` at ${number(cursor.offset)}, ${number(Math.max(0, log.end_offset - cursor.offset))} behind`)))),
+        h('span', {class: 'data'}, visible(cursor.name)), ` at ${number(cursor.offset)}, ${number(cursor.lag)} behind`)))),
   ];
 }
 
