@@ -31,8 +31,8 @@ final class Lines {
         while (true) {
             if (end == buffer.length) {
                 if (end >= MAX_LINE_BYTES) {
-                    throw new IOException(
-                            "line " + number + " has more than " + MAX_LINE_BYTES + " bytes; is this a text file?");
+                    throw new RecordOptions.BadInputException("line " + number + " has more than " + MAX_LINE_BYTES
+                            + " bytes, which is too large for any limits.record-size; is this a text file?");
                 }
                 buffer = Arrays.copyOf(buffer, Math.min(MAX_LINE_BYTES, 2 * end));
             }

@@ -180,7 +180,7 @@ final class RecordOptions {
                 throw new ParameterException(
                         spec.commandLine(),
                         "the input has more than " + MOST_BYTES
-                                + " bytes, which do not fit into one batch; append without --expect and --writer-epoch");
+                                + " bytes, which do not fit into one batch of any limits.batch-size; append without --expect and --writer-epoch");
             }
             if (!skips(source, start, length)) {
                 batch.add(record(source, start, length));

@@ -3,6 +3,7 @@ package io.walnut.client;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendAllResponse;
 import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ProducerStamp;
 import java.util.HashMap;
@@ -18,6 +19,9 @@ import java.util.concurrent.LinkedBlockingDeque;
 final class AtomicAppends {
     private static final int MAX_IDLE_PRODUCERS = 1_024;
     private static final int MAX_LOGS_PER_PRODUCER = 256;
+
+    /** The largest entry that a cluster can be configured to accept. */
+    private static final int MAX_BYTES = 32 << 20;
 
     private final ClusterAccess cluster;
     private final Caller caller;
@@ -59,11 +63,17 @@ final class AtomicAppends {
     /** Encodes a call, without stamps. */
     static AppendAllRequest request(List<LogAppend> appends, CursorMove... moves) {
         AppendAllRequest.Builder request = AppendAllRequest.newBuilder();
+        long bytes = 0;
         for (LogAppend append : appends) {
-            request.addAppends(append.condition()
-                    .request(
-                            LogNames.check(append.log()),
-                            BatchEncoder.encode(append.records().toArray(Record[]::new))));
+            String log = LogNames.check(append.log());
+            EncodedBatch batch = BatchEncoder.encode(append.records().toArray(Record[]::new));
+            bytes += batch.getRecords().size();
+            if (bytes > MAX_BYTES) {
+                throw Errors.tooLarge(
+                        "the batches have " + bytes + " bytes or more together; no cluster accepts more than "
+                                + MAX_BYTES + " (the highest limits.entry-size): append less at once");
+            }
+            request.addAppends(append.condition().request(log, batch));
         }
         for (CursorMove move : moves) {
             request.addMoves(move.protocol());

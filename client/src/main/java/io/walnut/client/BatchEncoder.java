@@ -45,8 +45,8 @@ final class BatchEncoder {
         BatchEncoder encoder = new BatchEncoder((int) Math.min(MAX_BYTES, expectedBytes));
         for (Record record : records) {
             encoder.add(record);
+            encoder.checkSize(); // after each record, so that the buffer stays bounded
         }
-        encoder.checkSize();
         return encoder.finish();
     }
 
@@ -74,19 +74,24 @@ final class BatchEncoder {
             add(value, 0, value.length);
             return;
         }
-        int recordLength = Math.addExact(fieldSize(value.length), last.length);
+        if (record.headers().size() > Record.MAX_HEADERS) {
+            throw Errors.recordTooLarge("the record has " + record.headers().size()
+                    + " headers; the limit for the headers of a record is " + Record.MAX_HEADERS
+                    + ": move some of them into its value");
+        }
+        long recordLength = fieldSize(value.length) + last.length;
         long contentBytes = value.length;
         if (key != null) {
             contentBytes += key.length;
-            recordLength = Math.addExact(recordLength, 1 + varintSize(key.length) + key.length);
+            recordLength += 1L + varintSize(key.length) + key.length;
         }
         byte[][] names = new byte[record.headers().size()][];
         for (int i = 0; i < names.length; i++) {
             Header header = record.headers().get(i);
             names[i] = header.name().getBytes(StandardCharsets.UTF_8);
-            contentBytes += names[i].length + header.value().length;
-            int headerLength = Math.addExact(fieldSize(names[i].length), fieldSize(header.value().length));
-            recordLength = Math.addExact(recordLength, 1 + varintSize(headerLength) + headerLength);
+            contentBytes += (long) names[i].length + header.value().length;
+            long headerLength = fieldSize(names[i].length) + fieldSize(header.value().length);
+            recordLength += 1 + varintSize(headerLength) + headerLength;
         }
         begin(recordLength, contentBytes);
         if (key != null) {
@@ -124,8 +129,9 @@ final class BatchEncoder {
     /** Throws RecordTooLarge if no cluster can be configured to accept the batch. */
     void checkSize() {
         if (size > MAX_BYTES) {
-            throw Errors.tooLarge("the records make a batch of " + size + " bytes; no cluster accepts more than "
-                    + MAX_BYTES + ". Append them in several batches");
+            throw Errors.tooLarge(
+                    "the first " + count + " records make a batch of " + size + " bytes; no cluster accepts more than "
+                            + MAX_BYTES + " (the highest limits.batch-size). Append them in several batches");
         }
     }
 
@@ -134,13 +140,13 @@ final class BatchEncoder {
      *
      * @param contentBytes bytes of its key, value and headers, for the error message: the caller does not know the encoded length
      */
-    private void begin(int recordLength, long contentBytes) {
+    private void begin(long recordLength, long contentBytes) {
         long alone = recordLength + 1L + varintSize(recordLength);
         if (alone > MAX_BYTES) {
             throw Errors.recordTooLarge("the record has " + contentBytes + " bytes; no cluster accepts more than "
-                    + (MAX_BYTES - (alone - contentBytes)));
+                    + (MAX_BYTES - (alone - contentBytes)) + ", whatever its limits.record-size: split it");
         }
-        int needed = Math.addExact(size, recordLength + 1 + varintSize(recordLength));
+        int needed = Math.toIntExact(size + alone);
         if (needed > buffer.length) {
             int doubled = (int) Math.min(Integer.MAX_VALUE - 64, 2L * buffer.length);
             buffer = Arrays.copyOf(buffer, Math.max(needed, doubled));
@@ -162,20 +168,20 @@ final class BatchEncoder {
         size += length;
     }
 
-    private void varint(int value) {
-        int rest = value;
-        while ((rest & ~0x7F) != 0) {
+    private void varint(long value) {
+        long rest = value;
+        while ((rest & ~0x7FL) != 0) {
             buffer[size++] = (byte) (rest | 0x80);
             rest >>>= 7;
         }
         buffer[size++] = (byte) rest;
     }
 
-    private static int fieldSize(int length) {
-        return length == 0 ? 0 : Math.addExact(1 + varintSize(length), length);
+    private static long fieldSize(int length) {
+        return length == 0 ? 0 : 1L + varintSize(length) + length;
     }
 
-    private static int varintSize(int value) {
-        return Math.max(1, (38 - Integer.numberOfLeadingZeros(value)) / 7);
+    private static int varintSize(long value) {
+        return Math.max(1, (70 - Long.numberOfLeadingZeros(value)) / 7);
     }
 }

@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 // "Record" is the term of the whole product, so it is worth the clash with java.lang.Record. See package-info.java.
 @SuppressWarnings({"AvoidCommonTypeNames", "JavaLangClash"})
 public final class Record {
+    /** The largest number of headers with which a record can be appended. A stored record may have more. */
+    public static final int MAX_HEADERS = 1_024;
+
     private static final byte[] NO_BYTES = {};
 
     private final byte @Nullable [] key;
@@ -62,7 +65,7 @@ public final class Record {
         return new Record(Objects.requireNonNull(key, "key"), NO_BYTES, List.of(), null, true, 0);
     }
 
-    /** Returns the same record with exactly these headers. */
+    /** Returns the same record with exactly these headers. An append is refused if there are more than {@link #MAX_HEADERS}. */
     public Record withHeaders(Header... newHeaders) {
         return new Record(key, value, List.of(newHeaders), time, deletes, timeToLiveMs);
     }

@@ -4,7 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.grpc.inprocess.InProcessChannelBuilder;
+import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.protocol.v1.StoredBatch;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -121,5 +126,48 @@ class RequestChecksTest {
                 .isInstanceOfSatisfying(
                         WalnutException.Unavailable.class,
                         failure -> assertThat(failure.mayHaveBeenApplied()).isFalse());
+    }
+
+    @Test
+    void aRequestOfManyGigabytesIsRefusedWithTheNameOfItsLimit() {
+        byte[] part = new byte[8 << 20];
+        Record heavy = Record.of(new byte[0])
+                .withHeaders(Collections.nCopies(1_000, Header.of("h", part)).toArray(Header[]::new));
+        Record[] many = Collections.nCopies(1_000, Record.of(part)).toArray(Record[]::new);
+        List<LogAppend> all = Collections.nCopies(1_000, LogAppend.to("log", Record.of(part)));
+
+        Map.<String, Runnable>of(
+                        "limits.record-size", () -> walnut.append("log", heavy),
+                        "limits.batch-size", () -> walnut.append("log", many),
+                        "limits.entry-size", () -> walnut.appendAll(all))
+                .forEach((limit, call) -> assertThatThrownBy(call::run)
+                        .hasMessageContaining(limit)
+                        .isInstanceOfSatisfying(
+                                WalnutException.RecordTooLarge.class,
+                                refusal ->
+                                        assertThat(refusal.mayHaveBeenApplied()).isFalse()));
+    }
+
+    @Test
+    void aRecordWithTooManyHeadersIsRefused() {
+        Record record = Record.of(new byte[0])
+                .withHeaders(
+                        Collections.nCopies(1_025, Header.of("", new byte[0])).toArray(Header[]::new));
+
+        assertThatThrownBy(() -> walnut.append("log", record))
+                .isInstanceOf(WalnutException.RecordTooLarge.class)
+                .hasMessageContaining("1025 headers; the limit for the headers of a record is 1024");
+    }
+
+    @Test
+    void aStoredRecordWithMoreHeadersThanTheLimitCanStillBeRead() {
+        RecordBatch.Builder records = RecordBatch.newBuilder();
+        records.addRecordsBuilder()
+                .addAllHeaders(Collections.nCopies(5_000, io.walnut.protocol.v1.Header.getDefaultInstance()));
+        var bytes = records.build().toByteString();
+        StoredBatch.Builder stored = StoredBatch.newBuilder();
+        stored.getBatchBuilder().setRecords(bytes).setCount(1).setCrc32C(BatchCodec.crc32c(bytes));
+
+        assertThat(BatchCodec.decode("log", stored.build()).get(0).headers()).hasSize(5_000);
     }
 }

@@ -148,8 +148,8 @@ class BadInputTest {
         Path file = file("alone.txt", "x".repeat(bytes));
 
         Program.Ended ended = Program.run(with("append", log, file.toString()))
-                .expect(bytes > LARGEST_LINE ? 1 : 2)
-                .says("no line is acknowledged", "no other line of this run is in the log");
+                .expect(2)
+                .says("limits.record-size", "no line is acknowledged", "no other line of this run is in the log");
 
         if (bytes > LARGEST_LINE) {
             ended.says("line 1 has more than " + LARGEST_LINE + " bytes");

@@ -21,6 +21,9 @@ import java.io.IOException;
  * its writer knows. Copies only the names of headers.
  */
 final class BatchCheck {
+    /** Empty headers add nothing to the size of a record, but each costs its readers an object. Readers apply no such limit. */
+    private static final int MAX_HEADERS = io.walnut.client.Record.MAX_HEADERS;
+
     private final int maxBatchBytes;
     private final int maxRecordBytes;
     private final LogPolicy policy;
@@ -34,7 +37,13 @@ final class BatchCheck {
     void check(EncodedBatch batch) throws RequestException {
         ByteString bytes = batch.getRecords();
         if (bytes.size() > maxBatchBytes) {
-            int _ = records(bytes); // if a single record is too large, this throws an error that names it
+            try {
+                int _ = records(bytes);
+            } catch (RequestException e) {
+                if (e.detail().getCode() == ErrorCode.ERROR_CODE_RECORD_TOO_LARGE) {
+                    throw e; // it names the record
+                }
+            }
             throw RequestException.of(
                     ErrorCode.ERROR_CODE_RECORD_TOO_LARGE,
                     "the batch has " + bytes.size() + " encoded bytes; the limit of this cluster is " + maxBatchBytes
@@ -96,6 +105,7 @@ final class BatchCheck {
         boolean hasKey = false;
         boolean deletes = false;
         int valueBytes = 0;
+        int headers = 0;
         long size = 0;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
             switch (WireFormat.getTagFieldNumber(field)) {
@@ -107,7 +117,10 @@ final class BatchCheck {
                     valueBytes = skipBytes(in, field);
                     size += valueBytes;
                 }
-                case Record.HEADERS_FIELD_NUMBER -> size += header(in, lengthOf(in, field));
+                case Record.HEADERS_FIELD_NUMBER -> {
+                    headers++;
+                    size += header(in, lengthOf(in, field));
+                }
                 case Record.TIME_MS_FIELD_NUMBER -> {
                     long _ = number(in, field);
                 }
@@ -121,18 +134,23 @@ final class BatchCheck {
             throw RequestException.invalid(named(ordinal) + " is a delete "
                     + (hasKey ? "with a value" : "without a key") + "; a delete must have a key and no value");
         }
+        if (headers > MAX_HEADERS) {
+            throw tooLarge(
+                    ordinal,
+                    headers + " headers; the limit for the headers of a record is " + MAX_HEADERS
+                            + ": move some of them into its value");
+        }
         if (size > maxRecordBytes) {
             throw tooLarge(
                     ordinal,
-                    size,
-                    "cluster is " + maxRecordBytes
+                    size + " bytes; the limit of this cluster is " + maxRecordBytes
                             + " (limits.record-size): split it, or raise the limit on all nodes");
         }
         if (policy.maxRecordBytes() > 0 && size > policy.maxRecordBytes()) {
             throw tooLarge(
                     ordinal,
-                    size,
-                    "log is " + policy.maxRecordBytes() + ": split it, or change the settings of the log");
+                    size + " bytes; the limit of this log is " + policy.maxRecordBytes()
+                            + " (--max-record-size): split it, or change the settings of the log");
         }
     }
 
@@ -152,11 +170,11 @@ final class BatchCheck {
         return "record " + (ordinal + 1) + " of the batch";
     }
 
-    private static RequestException tooLarge(int ordinal, long size, String limit) {
+    private static RequestException tooLarge(int ordinal, String excess) {
         return new RequestException(ErrorDetail.newBuilder()
                 .setCode(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE)
                 .setRecordInBatch(ordinal + 1)
-                .setMessage(named(ordinal) + " has " + size + " bytes; the limit of this " + limit)
+                .setMessage(named(ordinal) + " has " + excess)
                 .build());
     }
 

@@ -61,6 +61,11 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         return Objects.requireNonNull(call.getAttributes().get(KEY));
     }
 
+    /** Must be called in the channel's thread, once gRPC's handler is in place and before the first call. */
+    void limitMessages(int maxBytes) {
+        OversizeFilter.install(channel.pipeline().get(Http2ConnectionHandler.class), maxBytes);
+    }
+
     /** Counts the current call until it ends. */
     void begin(ServerCall<?, ?> call) throws RequestException {
         int limit = visitor.isStranger() ? ClientPort.STRANGER_CALLS : port.mostCalls;

@@ -38,9 +38,8 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     static final int STRANGER_CALLS = 16;
 
     /**
-     * Larger than any message of our clients, whatever the limits of this cluster. A batch that exceeds a limit is therefore
-     * refused with an error that names the limit. The transport would end the whole stream, and leave the outcome of everything
-     * in flight unknown.
+     * Larger than the largest batch that a cluster can be configured to accept. {@link OversizeFilter} discards larger messages
+     * before gRPC sees them.
      */
     static final int MAX_MESSAGE_BYTES = 17 << 20;
 
@@ -142,6 +141,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     public Attributes transportReady(Attributes socket) {
         ClientConnection connection = Objects.requireNonNull(connections.get(Arrays.asList(
                 socket.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR), socket.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR))));
+        connection.limitMessages(MAX_MESSAGE_BYTES);
         try {
             Caller caller = connection.visitor.identify(null);
             caller.require(Right.STATUS, "");

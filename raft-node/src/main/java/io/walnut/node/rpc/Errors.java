@@ -1,5 +1,6 @@
 package io.walnut.node.rpc;
 
+import com.google.protobuf.ByteString;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -23,6 +24,12 @@ public final class Errors {
     /** The trailer with the details, for all calls except the append stream, whose responses contain them. */
     static final Metadata.Key<ErrorDetail> TRAILER =
             Metadata.Key.of("walnut-error-bin", ProtoUtils.metadataMarshaller(ErrorDetail.getDefaultInstance()));
+
+    /**
+     * gRPC clients accept 8 KiB of trailers, and report more as a broken call with an unknown outcome. The trailers hold the
+     * message twice: in Base64, and with up to three characters for each byte.
+     */
+    private static final int MAX_MESSAGE_BYTES = 1_600;
 
     private static final int SHORTEST_RETRY_MS = 20;
 
@@ -55,7 +62,16 @@ public final class Errors {
                         .setMayHaveBeenApplied(true);
             }
         }
-        return withConsequences(detail);
+        return withConsequences(detail.setMessage(shortened(detail.getMessageBytes())));
+    }
+
+    /** Cuts out the middle of a long message, where it quotes the request, and keeps the advice at its end. */
+    private static String shortened(ByteString message) {
+        int half = MAX_MESSAGE_BYTES / 2;
+        return message.size() <= MAX_MESSAGE_BYTES
+                ? message.toStringUtf8()
+                : message.substring(0, half).toStringUtf8() + " [" + (message.size() - 2 * half) + " bytes left out] "
+                        + message.substring(message.size() - half).toStringUtf8();
     }
 
     private void submitFailure(SubmitException failure, ErrorDetail.Builder detail) {

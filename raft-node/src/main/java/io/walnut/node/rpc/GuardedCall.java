@@ -4,7 +4,6 @@ import com.google.protobuf.Message;
 import io.grpc.Context;
 import io.grpc.Contexts;
 import io.grpc.ForwardingServerCall;
-import io.grpc.ForwardingServerCallListener;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.ServerCall;
@@ -79,13 +78,12 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
         return guarded.build();
     }
 
-    private static <Q, A> ServerMethodDefinition<Q, A> guard(
+    private static <Q, A> ServerMethodDefinition<RequestParser.Parsed<Q>, A> guard(
             ServerMethodDefinition<Q, A> plain, AuditLog audit, Errors errors) {
         MethodDescriptor<Q, A> method = plain.getMethodDescriptor();
         CallRule<Q> rule = CallRule.of(method);
         return ServerMethodDefinition.create(
-                method.toBuilder()
-                        .setRequestMarshaller(new RequestParser<>(method.getRequestMarshaller()))
+                method.toBuilder(new RequestParser<>(method.getRequestMarshaller()), method.getResponseMarshaller())
                         .build(),
                 (call, headers) -> {
                     ClientConnection connection = ClientConnection.of(call);
@@ -99,7 +97,9 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
                             caller.requireSomeLog();
                         }
                         connection.begin(call);
-                        var guarded = new GuardedCall<>(call, rule, connection.visitor, caller, audit, errors);
+                        @SuppressWarnings("unchecked") // a call only sends answers; its listener gets the requests
+                        var answers = (ServerCall<Q, A>) (ServerCall<?, A>) call;
+                        var guarded = new GuardedCall<>(answers, rule, connection.visitor, caller, audit, errors);
                         return guarded.new Requests(Contexts.interceptCall(
                                 Context.current().withValue(CALLER, caller),
                                 guarded,
@@ -184,32 +184,41 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
         }
     }
 
-    private final class Requests extends ForwardingServerCallListener.SimpleForwardingServerCallListener<Q> {
+    private Q unwrap(RequestParser.Parsed<Q> parsed) throws RequestException {
+        try {
+            return parsed.get();
+        } catch (RequestException e) {
+            throw RequestException.of(
+                    e.detail().getCode(),
+                    visitor.refused(
+                            nameOf(this), new RefusedException(e.detail().getMessage())));
+        }
+    }
+
+    private final class Requests extends ServerCall.Listener<RequestParser.Parsed<Q>> {
+        private final ServerCall.Listener<Q> service;
+
         Requests(ServerCall.Listener<Q> service) {
-            super(service);
+            this.service = service;
         }
 
-        /** @param request null if it could not be parsed */
         @Override
-        public void onMessage(@Nullable Q request) {
+        public void onMessage(RequestParser.Parsed<Q> parsed) {
             if (refusal != null) {
                 return;
             }
             try {
-                if (request == null) {
-                    throw RequestException.invalid(
-                            visitor.refused(nameOf(GuardedCall.this), new RefusedException(RequestParser.EXPECTED)));
-                }
+                Q request = unwrap(parsed);
                 needs = rule.needs().apply(request);
                 check();
                 audited = audit.isOn() && rule.audited().test(request) ? (Message) request : null;
-                super.onMessage(request);
+                service.onMessage(request);
             } catch (RequestException e) {
                 refusal = e;
                 if (getMethodDescriptor().getType().clientSendsOneMessage()) {
                     end(GuardedCall.this.delegate(), errors.status(e));
                 } else {
-                    super.onHalfClose(); // the service answers the earlier requests, and then closes the call
+                    service.onHalfClose(); // the service answers the earlier requests, and then closes the call
                 }
             }
         }
@@ -217,8 +226,23 @@ final class GuardedCall<Q, A> extends ForwardingServerCall.SimpleForwardingServe
         @Override
         public void onHalfClose() {
             if (refusal == null) {
-                super.onHalfClose();
+                service.onHalfClose();
             }
+        }
+
+        @Override
+        public void onCancel() {
+            service.onCancel();
+        }
+
+        @Override
+        public void onComplete() {
+            service.onComplete();
+        }
+
+        @Override
+        public void onReady() {
+            service.onReady();
         }
     }
 }

@@ -32,6 +32,10 @@ public final class RequestException extends Exception {
         return of(ErrorCode.ERROR_CODE_INVALID_ARGUMENT, message);
     }
 
+    static RequestException tooLarge(String message) {
+        return of(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE, message);
+    }
+
     public static RequestException refused(String message) {
         return of(ErrorCode.ERROR_CODE_REFUSED, message);
     }

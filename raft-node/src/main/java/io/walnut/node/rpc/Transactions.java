@@ -53,9 +53,13 @@ final class Transactions {
     AppendAllResponse appendAll(AppendAllRequest request) throws RequestException, ExecutionException {
         logs.requireLeader();
         int parts = request.getAppendsCount() + request.getMovesCount();
-        if (parts == 0 || parts > MOST_PARTS) {
-            throw RequestException.invalid(
-                    "the call has " + parts + " batches and moves of cursors; expected 1 to " + MOST_PARTS);
+        if (parts == 0) {
+            throw RequestException.invalid("the call has 0 batches and moves of cursors; expected 1 to " + MOST_PARTS);
+        }
+        if (parts > MOST_PARTS) {
+            throw RequestException.tooLarge(
+                    "the call has " + parts + " batches and moves of cursors; the limit for one call is " + MOST_PARTS
+                            + ": send fewer at once");
         }
         Set<String> names = new HashSet<>();
         long bytes = request.getMovesList().stream()

@@ -14,6 +14,7 @@ import io.walnut.protocol.v1.ProducerStamp;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.LogPolicy;
+import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -169,5 +170,25 @@ class BatchCheckTest {
                             .build()))
                     .hasMessageContainingAll("record 1", "must have a key and no value");
         }
+    }
+
+    @Test
+    void aRecordMayHaveOnlySoManyHeadersEvenIfTheyAreEmpty() {
+        assertThatCode(() -> check.check(emptyHeaders(1024))).doesNotThrowAnyException();
+        assertThatThrownBy(() -> check.check(emptyHeaders(1025)))
+                .hasMessageContaining(
+                        "record 1 of the batch has 1025 headers; the limit for the headers of a record is 1024");
+    }
+
+    private static EncodedBatch emptyHeaders(int count) {
+        Record.Builder record =
+                Record.newBuilder().addAllHeaders(Collections.nCopies(count, Header.getDefaultInstance()));
+        return Batches.of(RecordBatch.newBuilder().addRecords(record).build().toByteString(), 1);
+    }
+
+    @Test
+    void aBatchAboveTheLimitIsTooLargeWhateverElseIsWrongWithIt() {
+        assertThatThrownBy(() -> check.check(Batches.of(ByteString.copyFrom(new byte[3001]), 1)))
+                .hasMessageContaining("limits.batch-size");
     }
 }

@@ -263,7 +263,8 @@ class ClientPortTest {
             Random random = new Random(seed);
             byte[] bytes = good.toByteArray();
             random.ints(2, 0, bytes.length).forEach(at -> bytes[at] = (byte) random.nextInt());
-            AppendAllRequest parsed = parser.parse(new ByteArrayInputStream(bytes));
+            AppendAllRequest parsed =
+                    parser.parse(new ByteArrayInputStream(bytes)).request();
             if (parsed != null) {
                 accepted++;
                 assertThat(parsed).as("seed " + seed).isEqualTo(AppendAllRequest.parseFrom(bytes));
@@ -294,10 +295,10 @@ class ClientPortTest {
                         .check(HealthCheckRequest.newBuilder()
                                 .setService(padding)
                                 .build()))
-                .hasMessageContaining("no padding");
+                .hasMessageContaining("the message size limit of this call is 2048");
         assertThatThrownBy(() -> LogServiceGrpc.newBlockingStub(greedy)
                         .append(BATCH.toBuilder().setGuardedLog(padding).build()))
-                .hasMessageContaining("no padding");
+                .hasMessageContaining("the limit for the other fields of an append is 16384");
     }
 
     /** Requests for a log that this node does not know wait aside, like those that wait for a quota. */

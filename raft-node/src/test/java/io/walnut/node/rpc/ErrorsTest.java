@@ -6,6 +6,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
+import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
@@ -76,5 +77,16 @@ class ErrorsTest {
         assertThat(detail.getCode()).isEqualTo(ErrorCode.ERROR_CODE_INTERNAL);
         assertThat(detail.getMayHaveBeenApplied()).isTrue();
         assertThat(detail.getMessage()).contains("surprise");
+    }
+
+    @Test
+    void anErrorThatQuotesAHugeRequestFitsIntoTheTrailersAndKeepsItsAdvice() {
+        var failure = new Errors(_ -> Optional.empty())
+                .status(RequestException.refused("there is no member '" + "€".repeat(100_000) + "'; list them first"));
+
+        String message = Objects.requireNonNull(failure.getStatus().getDescription());
+        assertThat(message).startsWith("there is no member '€").endsWith("€'; list them first");
+        assertThat(message.getBytes(StandardCharsets.UTF_8).length * (3 + 4 / 3.0))
+                .isLessThan(7_500);
     }
 }

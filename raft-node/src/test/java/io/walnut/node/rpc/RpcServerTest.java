@@ -17,12 +17,15 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.FreePorts;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.Guard;
+import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CreateLogRequest;
+import io.walnut.protocol.v1.CursorMove;
 import io.walnut.protocol.v1.DeleteLogRequest;
 import io.walnut.protocol.v1.DescribeLogRequest;
+import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.ListLogsRequest;
@@ -39,6 +42,7 @@ import io.walnut.protocol.v1.TailRequest;
 import io.walnut.protocol.v1.TrimLogRequest;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -190,7 +194,7 @@ class RpcServerTest {
 
     @Test
     void namesThatAreNoneAreRefused() {
-        for (String name : List.of("", "../etc", "a//b", "a/.", "sp ace", "x".repeat(64 * 1024), "/a")) {
+        for (String name : List.of("", "../etc", "a//b", "a/.", "sp ace", "x".repeat(8 * 1024), "/a")) {
             assertFails(
                     ErrorCode.ERROR_CODE_INVALID_ARGUMENT,
                     "",
@@ -595,5 +599,67 @@ class RpcServerTest {
                         .status(StatusRequest.getDefaultInstance())
                         .getNodeId())
                 .isEqualTo("n1");
+    }
+
+    private static AppendRequest appendOf(int bytes) {
+        return AppendRequest.newBuilder()
+                .setLog("a/log")
+                .setBatch(EncodedBatch.newBuilder().setRecords(ByteString.copyFrom(new byte[bytes])))
+                .build();
+    }
+
+    private static void assertTooLarge(String limit, ThrowingCallable call) {
+        assertFails(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE, limit, call);
+    }
+
+    @Test
+    void aRequestAboveTheMessageLimitOfGrpcIsRefusedAsTooLargeOnEveryKindOfCall() {
+        AppendRequest huge = appendOf(ClientPort.MAX_MESSAGE_BYTES);
+
+        assertTooLarge("has " + huge.getSerializedSize() + " bytes", () -> stub.append(huge));
+        assertTooLarge("limits.batch-size", () -> stub.withCompression("gzip").append(huge));
+        assertTooLarge(
+                "limits.entry-size",
+                () -> stub.appendAll(
+                        AppendAllRequest.newBuilder().addAppends(huge).build()));
+        ReadRequest.Builder filtered = read(0).toBuilder();
+        filtered.getFilterBuilder().setKey(huge.getBatch().getRecords());
+        assertTooLarge("message size limit", () -> stub.read(filtered.build()).hasNext());
+
+        assertThat(stub.append(append("a")).getFirstOffset()).isZero();
+    }
+
+    @Test
+    void aStreamAnswersTheRequestsBeforeOneAboveTheMessageLimit() throws Exception {
+        Stream stream = new Stream();
+        ClientCallStreamObserver<AppendRequest> requests = stream.open();
+        requests.onNext(append("a"));
+        requests.onNext(appendOf(ClientPort.MAX_MESSAGE_BYTES));
+        requests.onNext(append("b"));
+
+        assertThat(stream.next().getOk().getNextOffset()).isEqualTo(1);
+        assertTooLarge("limits.batch-size", () -> {
+            throw (Throwable) Objects.requireNonNull(stream.answers.poll(60, TimeUnit.SECONDS));
+        });
+        assertThat(stub.append(append("c")).getFirstOffset()).isEqualTo(1);
+    }
+
+    @Test
+    void aCallWithTooManyPartsIsTooLarge() {
+        for (int moves : new int[] {4097, RequestParser.MOST_FIELDS + 1}) {
+            var request = AppendAllRequest.newBuilder()
+                    .addAllMoves(Collections.nCopies(moves, CursorMove.getDefaultInstance()))
+                    .build();
+
+            assertTooLarge(Integer.toString(moves - 1), () -> stub.appendAll(request));
+        }
+    }
+
+    @Test
+    void anAppendWithTooManyBytesBesidesItsRecordsIsTooLarge() {
+        assertTooLarge(
+                "16384",
+                () -> stub.append(
+                        append("v").toBuilder().setLog("x".repeat(64 * 1024)).build()));
     }
 }
