@@ -11,7 +11,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import me.tongfei.progressbar.ProgressBar;
@@ -79,9 +82,41 @@ final class AppendCommand implements Callable<Integer> {
         /** Lines given to the appender, counted before it takes them. */
         volatile long taken;
 
+        /** Lines that earlier runs have appended, and blank ones. Only the reading thread uses it. */
+        private long skipped;
+
+        /**
+         * By the number of a record of this run, counted from 1: the lines skipped before it and the records that follow it. Holds
+         * only the changes, and only those that are still needed. Guarded by this.
+         */
+        private final NavigableMap<Long, Long> skippedBefore = new TreeMap<>(Map.of(0L, 0L));
+
+        private long skippedAtLastTake;
+
+        void skip() {
+            skipped++;
+        }
+
+        /** Notes that earlier runs have appended everything up to the last line that was skipped. */
+        synchronized void resumed() {
+            skippedBefore.put(0L, skipped);
+        }
+
         @SuppressWarnings("NonAtomicVolatileUpdate") // only the reading thread writes
         void take() {
             taken++;
+            if (skipped != skippedAtLastTake) {
+                skippedAtLastTake = skipped;
+                synchronized (this) {
+                    skippedBefore.put(taken, skipped);
+                }
+            }
+        }
+
+        /** Returns the line in the input of a record that is not older than the last one acknowledged. */
+        private synchronized long line(long record) {
+            return record
+                    + Objects.requireNonNull(skippedBefore.floorEntry(record)).getValue();
         }
 
         synchronized void acknowledged(Appended appended) {
@@ -91,21 +126,25 @@ final class AppendCommand implements Callable<Integer> {
             records += appended.count();
             nextOffset = appended.nextOffset();
             token = appended.token();
+            skippedBefore
+                    .headMap(Objects.requireNonNull(skippedBefore.floorKey(records)))
+                    .clear();
         }
 
         /** The line that was refused. Once everything is settled, its batch is the one right after the acknowledged lines. */
         long lineOf(WalnutException.RecordTooLarge tooLarge) {
-            return records + tooLarge.recordInBatch();
+            return line(records + tooLarge.recordInBatch());
         }
 
         /** @param settled whether every line taken is either acknowledged or certainly not in the log */
-        String sentence(String log, boolean settled) {
-            String known = records == 0
+        synchronized String sentence(String log, boolean settled) {
+            long lines = line(records);
+            String known = lines == 0
                     ? "no line is acknowledged in log '" + log + "'"
-                    : (records == 1 ? "the first line is" : "the first " + records + " lines are")
-                            + " acknowledged in log '" + log + "', up to offset "
-                            + (nextOffset - 1);
-            long open = taken - records;
+                    : (lines == 1 ? "the first line is" : "the first " + lines + " lines are")
+                            + " acknowledged in log '" + log + "'"
+                            + (records == 0 ? "" : ", up to offset " + (nextOffset - 1));
+            long open = taken <= records ? 0 : line(taken) - lines;
             return settled || open == 0
                     ? known + "; no other line of this run is in the log"
                     : known + "; the outcome of the next " + (open == 1 ? "line" : open + " lines") + " is unknown";
@@ -169,14 +208,15 @@ final class AppendCommand implements Callable<Integer> {
         try (ProgressBar bar = bar(totalBytes)) {
             bytes = new Lines(in).forEach((source, start, length) -> {
                 if (records.skips(source, start, length)) {
-                    return;
-                }
-                if (skip[0] > 0) {
+                    progress.skip();
+                } else if (skip[0] > 0) {
                     skip[0]--;
-                    return;
+                    progress.skip();
+                    progress.resumed();
+                } else {
+                    progress.take();
+                    records.add(appender, source, start, length);
                 }
-                progress.take();
-                records.add(appender, source, start, length);
                 if (bar != null) {
                     shown[0] += length + 1;
                     bar.stepTo(shown[0]);
@@ -184,12 +224,12 @@ final class AppendCommand implements Callable<Integer> {
             });
             appender.close();
         } catch (WalnutException | IOException e) {
-            finish(appender);
+            Exception failure = finish(appender, e);
             interrupt.disarm();
             terminal.err()
-                    .println("walnut: " + reason(e, appender.settled()) + "; "
+                    .println("walnut: " + reason(failure, appender.settled()) + "; "
                             + progress.sentence(log, appender.settled()));
-            throw new QuietExitException(ExitCode.of(e), e);
+            throw new QuietExitException(ExitCode.of(failure), failure);
         } catch (IllegalStateException e) {
             if (interrupt.hasBegun()) {
                 // The hook still waits for batches in flight, so the client must stay open.
@@ -220,13 +260,19 @@ final class AppendCommand implements Callable<Integer> {
                 : message;
     }
 
-    /** Waits for the lines before a failure of the input, such as a line that is too long: they are still appended. */
-    private static void finish(Appender appender) {
+    /**
+     * Waits for the lines before a failure of the input, such as a line that is too long: they are still appended. Returns the
+     * failure to report, which is that of the earliest line.
+     */
+    private static Exception finish(Appender appender, Exception failure) {
         try {
             appender.close();
-        } catch (WalnutException e) {
-            // The first failure is reported, and the acknowledgements say how far the log is.
+            return failure;
+        } catch (WalnutException earlier) {
             appender.abort();
+            return failure instanceof WalnutException.RecordTooLarge || failure instanceof IOException
+                    ? earlier
+                    : failure;
         }
     }
 
