@@ -51,7 +51,7 @@ class CommandLineCountsTest extends WithNode {
 
     @Test
     void ofTwoLinesThatAreTooLargeTheFirstIsReported() {
-        String input = "a\n" + "x".repeat(2 << 20) + "\n" + "x".repeat(17 << 20) + "\n";
+        String input = "a\n" + "x".repeat(2 << 20) + "\n" + "x".repeat(65 << 20) + "\n";
 
         assertThat(run(ExitCode.USAGE, input, "append --create two")).contains("line 2 has " + (2 << 20) + " bytes");
     }
