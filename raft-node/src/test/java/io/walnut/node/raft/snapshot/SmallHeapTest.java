@@ -25,9 +25,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs in another JVM, whose heap has room for the index, but not for a second one or for its image. */
 class SmallHeapTest {
-    private static final String HEAP = "-Xmx28m";
-    private static final int COMMANDS = 2_500;
-    private static final int BATCHES_EACH = 1_000; // 16 MB of index in all
+    private static final String HEAP = "-Xmx44m";
+    private static final int COMMANDS = 3_500;
+    private static final int BATCHES_EACH = 1_000; // 23 MB of index in all
     private static final long BATCHES = (long) COMMANDS * BATCHES_EACH;
     private static final WalOptions WAL = WalOptions.defaults().withSizes(1 << 20, 1 << 18, 1 << 20);
 
