@@ -188,6 +188,15 @@ groups:
           summary: A member's clock is wrong.
           description: Member {{ $labels.member }} has a clock that differs from the others by more than 5 s. Check time synchronisation.
           runbook_url: docs/RUNBOOKS.md#walnutalarmclock
+      - alert: WalnutAlarmFutureTime
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="future-time"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The time of the logs is in the future, so records do not age.
+          description: The leader {{ $labels.member }} cannot set the time of the logs back. Start and upgrade all members, and check their clocks.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmfuturetime
       - alert: WalnutAlarmLagging
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lagging"}) > 0
         for: 5m

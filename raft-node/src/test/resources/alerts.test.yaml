@@ -213,6 +213,7 @@ tests:
       - {series: 'walnut_alarm_active{instance="a", alarm="lost-records", member="bad-lost-records"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="slow-disk", member="bad-slow-disk"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="clock", member="bad-clock"}', values: 1x12}
+      - {series: 'walnut_alarm_active{instance="a", alarm="future-time", member="bad-future-time"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="lagging", member="bad-lagging"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="unreachable", member="bad-unreachable"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="security", member="bad-security"}', values: 1x12}
@@ -232,6 +233,7 @@ tests:
           - {labels: '{alertname="WalnutAlarmLostRecords", member="bad-lost-records"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSlowDisk", member="bad-slow-disk"}', value: 1}
           - {labels: '{alertname="WalnutAlarmClock", member="bad-clock"}', value: 1}
+          - {labels: '{alertname="WalnutAlarmFutureTime", member="bad-future-time"}', value: 1}
           - {labels: '{alertname="WalnutAlarmLagging", member="bad-lagging"}', value: 1}
           - {labels: '{alertname="WalnutAlarmUnreachable", member="bad-unreachable"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSecurity", member="bad-security"}', value: 1}

@@ -74,10 +74,13 @@ final class StorageWatch implements AutoCloseable {
         }
         Map<String, FollowerNote> followers = group.followers();
         followers.forEach((id, note) -> upgrade.heard(id, note.stateVersion()));
-        upgrade.decide(group.members().stream()
-                .map(Member::id)
-                .filter(id -> !id.equals(nodeId))
-                .toList());
+        upgrade.decide(
+                group.members().stream()
+                        .map(Member::id)
+                        .filter(id -> !id.equals(nodeId))
+                        .toList(),
+                followers.keySet());
+        logs.correctTime();
         List<String> voters =
                 group.members().stream().filter(Member::votes).map(Member::id).toList();
         followers.keySet().retainAll(voters);

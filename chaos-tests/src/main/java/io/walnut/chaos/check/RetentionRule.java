@@ -42,8 +42,7 @@ record RetentionRule(Rules rules, List<Operation> log) {
                         log.getFirst(),
                         details);
             }
-            // Timestamps never decrease, so records look young for a long time after a clock was ahead.
-            boolean tooOld = maxAgeMs > 0 && records > 0 && rules.clocksWereRight();
+            boolean tooOld = maxAgeMs > 0 && records > 0 && rules.timeWasRightFor(maxAgeMs, details);
             boolean tooMany =
                     (maxRecords > 0 && records > maxRecords) || (maxBytes > 0 && records > 1 && bytes > maxBytes);
             if (details.has(SETTLED) && (tooOld || tooMany)) {

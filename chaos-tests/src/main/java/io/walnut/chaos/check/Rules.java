@@ -27,6 +27,9 @@ final class Rules {
     /** Nodes count whole milliseconds, on another clock than the history. */
     static final long CLOCK_ERROR_MS = 10;
 
+    /** The time of the logs stands still for up to a minute after a clock was ahead, and retention may then take another 30 s. */
+    private static final long TIME_AHEAD_MS = 90_000;
+
     private final Map<String, LogChecker> checkers;
     private final Map<String, List<Operation>> logs = new TreeMap<>();
     private final List<Call> wrongClocks = new ArrayList<>();
@@ -96,6 +99,12 @@ final class Rules {
         long to = second.call().returned();
         return to - from < (millis - CLOCK_ERROR_MS) * 1_000_000
                 && wrongClocks.stream().noneMatch(wrong -> wrong.invoked() <= to && wrong.returned() >= from);
+    }
+
+    /** Returns whether the time of the logs has certainly been right for this long before a call, if all nodes are running. */
+    boolean timeWasRightFor(long millis, Operation operation) {
+        long since = operation.call().invoked() - (millis + TIME_AHEAD_MS) * 1_000_000;
+        return wrongClocks.stream().allMatch(wrong -> wrong.returned() < since);
     }
 
     boolean clocksWereRight() {

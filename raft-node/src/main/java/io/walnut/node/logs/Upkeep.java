@@ -5,9 +5,11 @@ import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,6 +19,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -54,6 +57,7 @@ public final class Upkeep implements AutoCloseable {
      * Starts the threads.
      *
      * @param submit its future fails unless the command was applied and accepted
+     * @param clock the time by which records expire
      * @param entryBytes largest command
      */
     public Upkeep(
@@ -84,7 +88,7 @@ public final class Upkeep implements AutoCloseable {
 
     private void asLeader(Runnable work) {
         try {
-            if (leads.getAsBoolean() && pages.index().version() == LogIndex.VERSION) {
+            if (leads.getAsBoolean() && pages.index().version() >= LogIndex.SETTINGS_VERSION) {
                 work.run();
             }
         } catch (CompletionException e) { // the leader has changed, or no majority answers
@@ -97,10 +101,35 @@ public final class Upkeep implements AutoCloseable {
     }
 
     private void expire() {
-        List<Long> due = pages.index().dueToExpire(clock.millis());
+        List<Long> due = pages.index().dueToExpire(tick());
         for (int from = 0; from < due.size(); from += logsPerCommand) {
             apply(new Command.Expire(clock.millis(), due.subList(from, Math.min(due.size(), from + logsPerCommand))));
         }
+    }
+
+    /** Returns the current time, after passing it to the state if that needs it. */
+    private long tick() {
+        long nowMs = clock.millis();
+        if (pages.index().needsTick(nowMs)) {
+            apply(new Command.Expire(nowMs, List.of()));
+        }
+        return nowMs;
+    }
+
+    /**
+     * Submits the rewind that is due, if there still is one, as soon as no compaction is in progress. A compaction that went on
+     * across it would compare times from before and after it.
+     */
+    public CompletableFuture<?> rewind(Supplier<Optional<Command.Rewind>> due) {
+        return CompletableFuture.runAsync(
+                () -> asLeader(() -> due.get().ifPresent(rewind -> {
+                    LOG.warn(
+                            "the logs have the time {}, but the clocks of a majority show {}; setting their time back",
+                            Instant.ofEpochMilli(pages.index().timeMs()),
+                            Instant.ofEpochMilli(rewind.timestampMs()));
+                    apply(rewind);
+                })),
+                compaction);
     }
 
     private void compactWhatIsDue() {
@@ -129,7 +158,7 @@ public final class Upkeep implements AutoCloseable {
 
     private void compactNow(long logId) {
         try {
-            new KeyCompaction(pages, this::applyCompaction, bounds, logId, clock.millis()).run();
+            new KeyCompaction(pages, this::applyCompaction, bounds, logId, tick()).run();
         } catch (IOException e) {
             throw new UncheckedIOException("cannot read the log with the id " + logId + ": " + e.getMessage(), e);
         }

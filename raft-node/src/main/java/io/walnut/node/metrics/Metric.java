@@ -52,6 +52,7 @@ public enum Metric {
     WALNUT_ALARMS_LAGGING(ALARMS, GAUGE, "Members with the alarm lagging."),
     WALNUT_ALARMS_UNREACHABLE(ALARMS, GAUGE, "Members with the alarm unreachable."),
     WALNUT_ALARMS_SECURITY(ALARMS, GAUGE, "Members with the alarm security."),
+    WALNUT_ALARMS_FUTURE_TIME(ALARMS, GAUGE, "Members with the alarm future-time."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),
     WALNUT_APPEND_SECONDS(APPENDS, SUMMARY, "Time from the arrival of an append to its answer."),

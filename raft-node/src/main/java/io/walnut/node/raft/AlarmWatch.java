@@ -138,6 +138,9 @@ public final class AlarmWatch {
                         .map(Reading::node)
                         .toList());
         told.forEach((node, bits) -> causes.merge(node, bits, (known, said) -> known | said));
+        if (self.hasFutureTime()) {
+            causes.merge(nodeId, Alarm.Kind.FUTURE_TIME.bit(), (known, future) -> known | future);
+        }
         board.update(causes, System.currentTimeMillis());
         for (Reading follower : followers) {
             Vitals heard = follower.vitals();

@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.raft.health.ClusterClock;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
@@ -19,6 +20,7 @@ import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -62,11 +64,12 @@ public final class RaftGroupNode implements AutoCloseable {
     private final Membership membership;
     private final MemberWatch watch;
     private final AlarmWatch alarms;
+    private final ClusterClock clock;
 
     private final AtomicBoolean closed = new AtomicBoolean();
 
     /** Null if a test has put another state behind the group. */
-    private @Nullable LogView logs;
+    private volatile @Nullable LogView logs;
 
     RaftGroupNode(
             RaftOptions options,
@@ -90,6 +93,7 @@ public final class RaftGroupNode implements AutoCloseable {
         this.room = room;
         this.membership = membership;
         this.requests = new GroupRequests(options, division, applied, () -> watchdog.hasFailed() || closed.get());
+        this.clock = new ClusterClock(new ClockSource(), InstantSource.system(), System::nanoTime);
         this.leadership = new Leadership(server, division);
         this.snapshots = new GroupSnapshots(division, stateMachine, room);
         this.watch = new MemberWatch(options.nodeId(), options.electionTimeout(), this::status, leadership::handOver);
@@ -160,6 +164,33 @@ public final class RaftGroupNode implements AutoCloseable {
     /** The named logs as this member has applied them. */
     public LogView logs() {
         return Objects.requireNonNull(logs);
+    }
+
+    /** The time for the commands that this member submits as the leader. */
+    public ClusterClock clock() {
+        return clock;
+    }
+
+    private final class ClockSource implements ClusterClock.Source {
+        @Override
+        public ClusterClock.@Nullable Survey survey() {
+            return FollowerNote.clocks(division);
+        }
+
+        @Override
+        public long stateTimeMs() {
+            LogView view = logs;
+            return view == null ? 0 : view.pages().index().timeMs();
+        }
+    }
+
+    /** Whether this member leads, and the time of the logs is far ahead of that of the cluster. */
+    boolean hasFutureTime() {
+        LogView view = logs;
+        return view != null
+                && clock.now()
+                        .filter(now -> view.pages().index().isAheadOf(now.millis()))
+                        .isPresent();
     }
 
     /** Index of the last entry applied here, or -1. */

@@ -11,6 +11,7 @@ import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.health.ClusterClock;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.Damage;
@@ -30,6 +31,7 @@ import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
@@ -61,7 +63,6 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     private final NodeMetrics metrics;
     private final AppendBatcher<Result.AppendOutcome> batcher;
     private final Errors errors;
-    private final InstantSource clock;
     private final long startedMs;
 
     /** Why the cluster accepts no records, or empty if it does. Set by the thread that monitors the members' disks. */
@@ -70,13 +71,15 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     /** The bytes that cursors, leases and producers have asked for since the disks last had room. */
     private final AtomicLong reserveUsedBytes = new AtomicLong();
 
+    /** Used only by {@link #correctTime}. */
+    private CompletableFuture<?> rewinding = CompletableFuture.completedFuture(null);
+
     public GroupLogs(RaftGroupNode group, NodeConfig config, String version, NodeMetrics metrics, InstantSource clock) {
         this.group = group;
         this.view = group.logs();
         this.config = config;
         this.version = version;
         this.metrics = metrics;
-        this.clock = clock;
         this.startedMs = clock.millis();
         this.errors = new Errors(group.membership()::clientAddress);
         this.batcher = new AppendBatcher<>(
@@ -91,7 +94,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
                 pages,
                 group::isReadyLeader,
                 this::submit,
-                clock,
+                this::expiryTime,
                 config.limits().entryBytes());
     }
 
@@ -312,8 +315,14 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         @Override
         public CompletableFuture<List<Result.AppendOutcome>> append(
                 List<AppendItem> batches, @Nullable AppendTrace trace) {
+            long nowMs;
+            try {
+                nowMs = nowMs();
+            } catch (RequestException e) {
+                return CompletableFuture.failedFuture(e);
+            }
             var timer = metrics.entry.time();
-            return submit(new Command.Append(clock.millis(), batches), bytes -> group.stage(bytes, trace))
+            return submit(new Command.Append(nowMs, batches), bytes -> group.stage(bytes, trace))
                     .thenApply(result -> {
                         timer.stop();
                         return ((Result.Appends) result).outcomes();
@@ -375,9 +384,19 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         return view.version();
     }
 
-    /** Allows commands of the current version. All members must support them. */
+    /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be taken back. */
+    public int neededStateVersion() {
+        return dueRewind().map(Command::stateVersion).orElse(LogIndex.SETTINGS_VERSION);
+    }
+
+    /** Allows the commands of {@link LogIndex#SETTINGS_VERSION}. All members must support them. */
     public CompletableFuture<?> upgrade() {
-        return submit(new Command.Upgrade(LogIndex.VERSION));
+        return upgrade(LogIndex.SETTINGS_VERSION);
+    }
+
+    /** Allows the commands of a version. All members must support them. */
+    public CompletableFuture<?> upgrade(int stateVersion) {
+        return submit(new Command.Upgrade(stateVersion));
     }
 
     @Override
@@ -406,9 +425,15 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         } catch (RequestException full) {
             return createWhileFull(name, ifAbsent, full);
         }
+        long nowMs;
+        try {
+            nowMs = nowMs();
+        } catch (RequestException e) {
+            return CompletableFuture.failedFuture(e);
+        }
         Command create = settings.values().stream().allMatch(value -> value == 0)
-                ? new Command.Create(clock.millis(), name)
-                : new Command.Configure(clock.millis(), name, Command.ANY_LOG, true, settings);
+                ? new Command.Create(nowMs, name)
+                : new Command.Configure(nowMs, name, Command.ANY_LOG, true, settings);
         return change(create).thenApply(log -> new Created(log, true)).exceptionally(failure -> {
             if (ifAbsent
                     && failure.getCause() instanceof RequestException refused
@@ -430,6 +455,47 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
             }
             return new Created(log, false);
         });
+    }
+
+    // ---- time
+
+    @Override
+    public long nowMs() throws RequestException {
+        return time().millis();
+    }
+
+    private Instant expiryTime() {
+        try {
+            return Instant.ofEpochMilli(time().earliestMs());
+        } catch (RequestException e) {
+            throw new CompletionException(e);
+        }
+    }
+
+    private ClusterClock.Time time() throws RequestException {
+        Optional<ClusterClock.Time> time = group.clock().await();
+        if (time.isEmpty()) {
+            requireLeader();
+            throw elsewhere("has not heard the clocks of a majority");
+        }
+        return time.get();
+    }
+
+    /** Sets the time of the logs back if it is ahead of the clocks of a majority. Called regularly by one thread; does not block. */
+    public void correctTime() {
+        if (rewinding.isDone()
+                && dueRewind()
+                        .filter(rewind -> rewind.stateVersion() <= view.version())
+                        .isPresent()) {
+            rewinding = upkeep.rewind(this::dueRewind);
+        }
+    }
+
+    private Optional<Command.Rewind> dueRewind() {
+        return group.clock()
+                .now()
+                .filter(now -> now.agreed() && pages.index().needsRewind(now.millis()))
+                .map(now -> new Command.Rewind(now.millis()));
     }
 
     // ---- state

@@ -94,6 +94,15 @@ public interface NodeLogs {
      */
     CompletableFuture<Result> apply(Command command) throws RequestException;
 
+    /**
+     * Returns the time for a command. May block briefly after an election.
+     *
+     * @throws RequestException if this node does not lead, or has not heard the clocks of a majority
+     */
+    default long nowMs() throws RequestException {
+        return System.currentTimeMillis();
+    }
+
     /** Returns the version of the state, which says which commands every node knows. */
     int stateVersion();
 

@@ -21,7 +21,6 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.Result;
 import java.nio.charset.StandardCharsets;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -40,7 +39,6 @@ final class Transactions {
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final int entryBytes;
-    private final InstantSource clock = InstantSource.system();
 
     Transactions(NodeLogs logs, Appends appends, LogLookup lookup, BoundedWait wait, NodeConfig.Limits limits) {
         this.logs = logs;
@@ -93,7 +91,7 @@ final class Transactions {
                     epoch(move.getLeaseEpoch())));
         }
         List<AppendItem> items = appends.admit(request.getAppendsList());
-        var result = (Result.Appends) wait.forChange(logs.apply(new Command.Transaction(clock.millis(), items, moves)));
+        var result = (Result.Appends) wait.forChange(logs.apply(new Command.Transaction(logs.nowMs(), items, moves)));
         AppendAllResponse.Builder response = AppendAllResponse.newBuilder();
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
@@ -112,7 +110,7 @@ final class Transactions {
         LogInfo log = lookup.atLeader(request.getLog(), request.getLogId());
         boolean conditional = request.hasExpectedOffset() || request.getLeaseEpoch() != Command.NO_EPOCH;
         long offset = request.getRemove() ? Command.NO_CURSOR : offset(request.getOffset());
-        if (!conditional && logs.stateVersion() < LogIndex.VERSION) {
+        if (!conditional && logs.stateVersion() < LogIndex.SETTINGS_VERSION) {
             return Outcomes.protocol(wait.forChange(
                     logs.change(new Command.CommitCursor(log.name(), log.id(), cursor(request.getCursor()), offset))));
         }
@@ -122,7 +120,7 @@ final class Transactions {
                 request.hasExpectedOffset() ? offset(request.getExpectedOffset()) : Command.ANY_OFFSET,
                 offset,
                 epoch(request.getLeaseEpoch()));
-        Result _ = wait.forChange(logs.apply(new Command.Transaction(clock.millis(), List.of(), List.of(move))));
+        Result _ = wait.forChange(logs.apply(new Command.Transaction(logs.nowMs(), List.of(), List.of(move))));
         return Outcomes.protocol(logs.find(log.name()).orElse(log));
     }
 
@@ -135,7 +133,7 @@ final class Transactions {
                     + " bytes and at most " + Long.MAX_VALUE + " ms");
         }
         Command.Lease lease = new Command.Lease(
-                clock.millis(),
+                logs.nowMs(),
                 log.id(),
                 cursor(request.getCursor()),
                 request.getOwner(),

@@ -207,6 +207,12 @@ public sealed interface Command {
      */
     record Compact(long logId, long keepDeletesMs, Compaction compaction) implements Command {}
 
+    /**
+     * Sets the time of the logs back after a clock was ahead. Records with a later time count as appended at this one. Has no
+     * effect unless the time of the logs is later.
+     */
+    record Rewind(long timestampMs) implements Command {}
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -221,6 +227,7 @@ public sealed interface Command {
         return switch (this) {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
+            case Rewind _ -> 3;
         };
     }
 

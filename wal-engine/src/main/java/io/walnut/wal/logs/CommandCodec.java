@@ -14,6 +14,7 @@ import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
 import io.walnut.wal.logs.Command.ResolveProducer;
+import io.walnut.wal.logs.Command.Rewind;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
@@ -50,6 +51,7 @@ import java.util.TreeMap;
  *  compact        | 1 | 17 | log id u64 | keep deletes ms i64 | ranges u32 | (from i64 | to i64) ...
  *                          | clean offset i64 | timestamp i64 | expires i64 |
  *  resolve        | 1 | 18 | log id u64 | producer id u64 | epoch u32 | began at i64 |
+ *  rewind         | 1 | 19 | timestamp i64 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -116,6 +118,8 @@ final class CommandCodec {
             }
             case Compact compact -> compact(compact);
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
+            case Rewind(long timestampMs) ->
+                allocate(19, 8).putLong(timestampMs).flip();
             case Transaction transaction -> transaction(transaction);
             case ResolveProducer(long logId, long producerId, int epoch, long beganAt) ->
                 allocate(18, 8 + 8 + 4 + 8)

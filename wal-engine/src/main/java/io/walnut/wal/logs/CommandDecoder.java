@@ -14,6 +14,7 @@ import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
 import io.walnut.wal.logs.Command.ResolveProducer;
+import io.walnut.wal.logs.Command.Rewind;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
@@ -103,6 +104,12 @@ final class CommandDecoder {
             case 17 ->
                 new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
             case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
+            case 19 -> {
+                if (first < 0) {
+                    throw new MalformedException("rewind command: timestamp " + first + ", expected 0 or more");
+                }
+                yield new Rewind(first);
+            }
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
     }

@@ -45,6 +45,16 @@ final class Cursors {
         byName.remove(cursor);
     }
 
+    /**
+     * Shortens the leases that were taken by a clock that was ahead. Those that end nearer to the new time were taken since the
+     * clock was corrected, and keep their duration.
+     */
+    void rewind(Rewinds.Step step) {
+        byName.replaceAll((_, cursor) -> cursor.leaseExpiresMs() > step.toMs() + step.distanceMs() / 2
+                ? cursor.leased(cursor.owner(), cursor.leaseEpoch(), step.apply(cursor.leaseExpiresMs()))
+                : cursor);
+    }
+
     /** Returns why a cursor cannot be moved, or null if it can. */
     @Nullable
     Refusal check(CursorMove move, long nowMs) {

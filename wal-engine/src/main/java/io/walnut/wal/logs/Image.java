@@ -19,8 +19,10 @@ import java.util.zip.CheckedOutputStream;
  * base 128:
  *
  * <pre>
- *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | logs i32 | log ... | crc32c u32 over all before
+ *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | logs i32 | log ...
+ *  | crc32c u32 over all before
  *
+ *  rewinds   count i32 | (from i64 | to i64) ...
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy
  *            | batches v | batch ... | producers v | producer ... | extras, if flagged | policy, if flagged
@@ -34,13 +36,13 @@ import java.util.zip.CheckedOutputStream;
  *            | ranges v | (distance from the previous one v | length v) ... | clean offset v | compacted v | expires v
  * </pre>
  *
- * Version 3 is written once the state has version 2. In version 3, the producers of a log are followed by the offset below which
+ * The version of an image is that of its state plus one. Only version 4 has the rewinds. From version 3 on, the producers of a log are followed by the offset below which
  * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
  * Version 1 also lacks the {@code bytes} of batches, and the extras.
  */
 final class Image {
     static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
-    static final int VERSION = 3;
+    static final int VERSION = 4;
     static final int OLDEST_VERSION = 1;
     static final int SEALED = 1;
     static final int EXTRAS = 2;
@@ -51,25 +53,25 @@ final class Image {
     private Image() {}
 
     /** The fields of an image in front of the logs. */
-    record Header(int version, long nextLogId, long lastTimestampMs) {}
+    record Header(int version, long nextLogId, long lastTimestampMs, Rewinds rewinds) {}
 
     /** Writes the logs one by one, sorted by id, without collecting their batches in memory. */
-    static void write(
-            OutputStream target,
-            int stateVersion,
-            long nextLogId,
-            long lastTimestampMs,
-            Iterator<LogState> logs,
-            int count)
-            throws IOException {
-        int version = stateVersion + 1;
+    static void write(OutputStream target, Header header, Iterator<LogState> logs, int count) throws IOException {
+        int version = header.version() + 1;
         CRC32C crc = new CRC32C();
         DataOutputStream out =
                 new DataOutputStream(new BufferedOutputStream(new CheckedOutputStream(target, crc), BUFFER_BYTES));
         out.write(MAGIC);
         out.writeByte(version);
-        out.writeLong(nextLogId);
-        out.writeLong(lastTimestampMs);
+        out.writeLong(header.nextLogId());
+        out.writeLong(header.lastTimestampMs());
+        if (version > 3) {
+            out.writeInt(header.rewinds().steps().size());
+            for (Rewinds.Step step : header.rewinds().steps()) {
+                out.writeLong(step.fromMs());
+                out.writeLong(step.toMs());
+            }
+        }
         out.writeInt(count);
         while (logs.hasNext()) {
             write(out, logs.next(), version);

@@ -50,7 +50,8 @@ final class ImageReader {
                 }
                 throw new MalformedException(message);
             }
-            Header header = new Header(Math.max(1, version - 1), in.i64(), in.i64());
+            Header header = new Header(
+                    Math.max(1, version - 1), in.i64(), in.i64(), version > 3 ? readRewinds(in) : Rewinds.NONE);
             int count = in.i32();
             if (count < 0) {
                 throw new MalformedException("image: " + count + " logs");
@@ -77,6 +78,22 @@ final class ImageReader {
         } catch (EOFException e) {
             throw new MalformedException("image: truncated");
         }
+    }
+
+    private static Rewinds readRewinds(ImageInput in) throws IOException, MalformedException {
+        int count = in.i32();
+        if (count < 0 || count > Rewinds.MAX) {
+            throw new MalformedException("image: " + count + " rewinds, expected at most " + Rewinds.MAX);
+        }
+        List<Rewinds.Step> steps = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            var step = new Rewinds.Step(in.i64(), in.i64());
+            if (step.toMs() < 0 || step.fromMs() <= step.toMs()) {
+                throw new MalformedException("image: a rewind from " + step.fromMs() + " to " + step.toMs());
+            }
+            steps.add(step);
+        }
+        return new Rewinds(steps);
     }
 
     // The checks below detect damage before the checksum at the end can be verified. An undamaged image passes all of

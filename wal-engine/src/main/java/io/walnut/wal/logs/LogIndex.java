@@ -12,6 +12,7 @@ import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
 import io.walnut.wal.logs.Command.ResolveProducer;
+import io.walnut.wal.logs.Command.Rewind;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
@@ -45,11 +46,18 @@ public final class LogIndex {
     private final CursorCommands cursors = new CursorCommands(byId);
     private final BatchCommands batches = new BatchCommands(byId, needed, cursors);
     private long nextLogId = 1; // used only by the applying thread
-    private long lastTimestampMs; // used only by the applying thread
+    private volatile long lastTimestampMs; // as stored; see Rewinds
+    private volatile Rewinds rewinds = Rewinds.NONE;
     private volatile int version = 1;
 
     /** The latest version of the state that this program supports. {@link Command#stateVersion} says what needs it. */
-    public static final int VERSION = 2;
+    public static final int VERSION = 3;
+
+    /** The version of the state that settings of logs, leases, named producers and transactions need. */
+    public static final int SETTINGS_VERSION = 2;
+
+    /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
+    private static final long AHEAD_MS = 60_000;
 
     /**
      * Applies the command at {@code lsn}. This is deterministic and never fails: if a command is wrong, its result says so.
@@ -60,7 +68,7 @@ public final class LogIndex {
             if (decoded.stateVersion() > version) { // the image could not hold its effects
                 throw new MalformedException("the command needs version " + decoded.stateVersion() + " of the state");
             }
-            return switch (decoded) {
+            Result result = switch (decoded) {
                 case Create(long timestampMs, String name, LogSettings settings) ->
                     create(timestampMs, name, log -> log.alter(settings));
                 case Seal(String name, long logId) ->
@@ -89,7 +97,9 @@ public final class LogIndex {
                 case Configure configure -> configure(configure);
                 case Expire expire -> expire(expire);
                 case Compact compact -> compact(compact.logId(), compact);
+                case Rewind(long timestampMs) -> rewind(timestampMs);
             };
+            return rewinds.visible(result);
         } catch (MalformedException e) {
             return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
         }
@@ -99,10 +109,10 @@ public final class LogIndex {
         if (to < 1 || to > VERSION) {
             return rejected(Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + VERSION);
         }
-        if (to > version) {
+        if (version == 1 && to > 1) {
             byId.inOrder().forEachRemaining(LogState::upgrade);
-            version = (int) to;
         }
+        version = Math.max(version, (int) to);
         return new Result.Appends(List.of());
     }
 
@@ -137,12 +147,15 @@ public final class LogIndex {
     }
 
     private Result expire(Expire expire) {
+        if (rewinds.isProvisional(lastTimestampMs)) {
+            long _ = advanceTime(expire.timestampMs());
+        }
         for (long logId : expire.logIds()) {
             LogState log = byId.get(logId);
             if (log != null) {
-                log.trim(log.dueOffset(expire.timestampMs()));
+                log.trim(log.dueOffset(expire.timestampMs(), rewinds));
                 needed.update(log);
-                if (log.dueToBeSealed(expire.timestampMs())) {
+                if (log.dueToBeSealed(expire.timestampMs(), rewinds)) {
                     log.seal();
                 }
             }
@@ -203,16 +216,57 @@ public final class LogIndex {
         if (offset < Command.NO_CURSOR || offset > log.info().endOffset()) {
             return beyondEnd("cannot set cursor '" + cursor + "' of log '" + log.name() + "' to " + offset, log);
         }
-        if (log.cursors().getOrDefault(cursor, CursorState.NEW).isLeased(lastTimestampMs)) {
+        if (log.cursors().getOrDefault(cursor, CursorState.NEW).isLeased(timeMs())) {
             return rejected(
                     Reason.CURSOR_LEASED, "cursor '" + cursor + "' of log '" + log.name() + "' is leased", log, 0);
         }
         return log.commitCursor(cursor, offset) ? done(log) : CursorCommands.tooMany(log);
     }
 
+    /** Returns the timestamp to store for a command with this time. */
     private long advanceTime(long timestampMs) {
-        lastTimestampMs = Math.max(lastTimestampMs, timestampMs);
-        return lastTimestampMs;
+        Rewinds left = rewinds.at(lastTimestampMs, timestampMs);
+        rewinds = left;
+        long storedMs = Math.max(lastTimestampMs, left.stored(timestampMs));
+        lastTimestampMs = storedMs;
+        return storedMs;
+    }
+
+    private Result rewind(long toMs) {
+        if (toMs < timeMs()) {
+            if (rewinds.steps().size() == Rewinds.MAX) {
+                return rejected(
+                        Reason.MALFORMED, "the time was set back " + Rewinds.MAX + " times, which is the maximum");
+            }
+            var step = new Rewinds.Step(timeMs(), toMs);
+            rewinds = rewinds.then(step);
+            byId.inOrder().forEachRemaining(log -> log.rewind(step));
+        }
+        return new Result.Appends(List.of());
+    }
+
+    /** Returns the time of the logs. No record has a later time, and no new record gets an earlier one. */
+    public long timeMs() {
+        return rewinds.visible(lastTimestampMs);
+    }
+
+    /** Returns whether the time of the logs is more than a minute ahead of a clock. */
+    public boolean isAheadOf(long nowMs) {
+        return timeMs() - AHEAD_MS > nowMs;
+    }
+
+    /** Returns whether a {@link Rewind} to this time is due, and would be accepted by a state of version 3. */
+    public boolean needsRewind(long nowMs) {
+        return isAheadOf(nowMs) && nowMs >= 0 && rewinds.steps().size() < Rewinds.MAX;
+    }
+
+    /**
+     * Returns whether an {@link Expire} with this time is due even if no log is. That happens a few times after a rewind, which
+     * a long gap between two timestamps would undo. The command must be applied before the age of a record is judged by this
+     * time, because it may undo the rewind itself.
+     */
+    public boolean needsTick(long nowMs) {
+        return rewinds.needsTick(lastTimestampMs, nowMs);
     }
 
     private Result withLog(String name, long logId, Function<LogState, Result> change) {
@@ -253,12 +307,12 @@ public final class LogIndex {
 
     /** Returns the log of that name, if it exists. */
     public Optional<LogInfo> describe(String name) {
-        return Optional.ofNullable(byName.get(name)).map(LogState::info);
+        return Optional.ofNullable(byName.get(name)).map(LogState::info).map(info -> rewinds.visible(info));
     }
 
     /** Returns the same as {@link #describe}, with details that take longer to compute. */
     public Optional<LogDetails> details(String name) {
-        return Optional.ofNullable(byName.get(name)).map(LogState::details);
+        return Optional.ofNullable(byName.get(name)).map(LogState::details).map(details -> rewinds.visible(details));
     }
 
     /** Returns the cursors of a log, sorted by name. Empty if there is no such log. */
@@ -272,7 +326,10 @@ public final class LogIndex {
      * {@code after}.
      */
     public List<LogInfo> list(String prefix, String after, int limit) {
-        return byName.list(prefix, after, limit).stream().map(LogState::info).toList();
+        return byName.list(prefix, after, limit).stream()
+                .map(LogState::info)
+                .map(info -> rewinds.visible(info))
+                .toList();
     }
 
     /** Returns the number of logs. */
@@ -287,7 +344,8 @@ public final class LogIndex {
      */
     public List<BatchLocation> locate(long logId, long offset, int limit) {
         LogState log = byId.get(logId);
-        return log == null ? List.of() : log.locate(offset, limit);
+        List<BatchLocation> batches = log == null ? List.of() : log.locate(offset, limit);
+        return rewinds.visible(batches);
     }
 
     /**
@@ -295,7 +353,7 @@ public final class LogIndex {
      * the log does not exist.
      */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
-        return Optional.ofNullable(byId.get(logId)).map(log -> log.offsetAtTime(timestampMs));
+        return Optional.ofNullable(byId.get(logId)).map(log -> log.offsetAtTime(rewinds.stored(timestampMs)));
     }
 
     /** A log, some of its batches and its compacted ranges, all at the same moment. */
@@ -303,7 +361,9 @@ public final class LogIndex {
 
     /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
     public Optional<Span> span(long logId, long offset, int limit) {
-        return Optional.ofNullable(byId.get(logId)).map(log -> log.span(offset, limit));
+        return Optional.ofNullable(byId.get(logId))
+                .map(log -> log.span(offset, limit))
+                .map(span -> rewinds.visible(span));
     }
 
     /** Returns the writer epoch of a log; none if the log does not exist. */
@@ -325,7 +385,7 @@ public final class LogIndex {
 
     /** Returns the ids of the logs that {@link Expire} would change at a time. Checks every log. */
     public List<Long> dueToExpire(long nowMs) {
-        return byId.ids(log -> log.dueToExpire(nowMs));
+        return byId.ids(log -> log.dueToExpire(nowMs, rewinds));
     }
 
     /** Returns the ids of the logs that are to be compacted at a time. Checks every log. */
@@ -352,11 +412,11 @@ public final class LogIndex {
         for (Iterator<LogState> logs = byId.inOrder(); logs.hasNext(); ) {
             LogState log = logs.next();
             LogInfo info = log.info();
-            long before = log.dueOffset(nowMs);
+            long before = log.dueOffset(nowMs, rewinds);
             if (before > info.startOffset()) {
                 commands.add(new Trim(info.name(), info.id(), before));
             }
-            if (log.dueToBeSealed(nowMs)) {
+            if (log.dueToBeSealed(nowMs, rewinds)) {
                 commands.add(new Seal(info.name(), info.id()));
             }
         }
@@ -366,12 +426,13 @@ public final class LogIndex {
     /** Returns whether a log must be sealed at a time according to its current state. False if the log does not exist. */
     public boolean isDueToBeSealed(long logId, long nowMs) {
         LogState log = byId.get(logId);
-        return log != null && log.dueToBeSealed(nowMs);
+        return log != null && log.dueToBeSealed(nowMs, rewinds.at(lastTimestampMs, nowMs));
     }
 
     /** Writes an image of the state. Must not run at the same time as {@link #apply}. Does not close the stream. */
     public void save(OutputStream target) throws IOException {
-        Image.write(target, version, nextLogId, lastTimestampMs, byId.inOrder(), byId.size());
+        Image.write(
+                target, new Image.Header(version, nextLogId, lastTimestampMs, rewinds), byId.inOrder(), byId.size());
     }
 
     /**
@@ -392,6 +453,7 @@ public final class LogIndex {
         index.version = header.version();
         index.nextLogId = header.nextLogId();
         index.lastTimestampMs = header.lastTimestampMs();
+        index.rewinds = header.rewinds();
         return index;
     }
 }

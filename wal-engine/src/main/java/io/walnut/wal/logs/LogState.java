@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a log, guarded by its monitor. One thread applies commands while any number of others read. They see a batch
- * completely or not at all.
+ * completely or not at all. Its timestamps are stored ones, which {@link Rewinds} converts.
  */
 final class LogState extends BatchIndex {
     /** The value of {@link #neededLsn} for a log without records, which needs nothing in the WAL. */
@@ -250,12 +250,27 @@ final class LogState extends BatchIndex {
     synchronized void configure(Map<Setting, Long> changes) {
         alter(settings().with(changes));
         LogPolicy changed = policy().with(changes);
-        if (changed.keepDeletesMs() != policy().keepDeletesMs() && compaction().expiresMs() != Compaction.NEVER) {
-            Compaction last = compaction(); // deletes may now expire earlier than it has found
-            extras().compaction = new Compaction(last.removed(), last.cleanOffset(), last.timestampMs(), 0);
+        if (changed.keepDeletesMs() != policy().keepDeletesMs()) {
+            forgetExpiry();
         }
         if (!changed.equals(policy())) {
             extras().policy = changed;
+        }
+    }
+
+    /** Adjusts the times that are not timestamps of the index. */
+    synchronized void rewind(Rewinds.Step step) {
+        if (extras != null) {
+            extras.cursors.rewind(step);
+            forgetExpiry();
+        }
+    }
+
+    /** Makes a compaction due, because records may now expire earlier than the last one has found. */
+    private void forgetExpiry() {
+        Compaction last = compaction();
+        if (last.expiresMs() != Compaction.NEVER) {
+            extras().compaction = new Compaction(last.removed(), last.cleanOffset(), last.timestampMs(), 0);
         }
     }
 
@@ -278,8 +293,8 @@ final class LogState extends BatchIndex {
         return policy().compactByKey() && compaction().isDue(startOffset(), endOffset(), nowMs);
     }
 
-    synchronized boolean dueToExpire(long nowMs) {
-        return extras != null && (dueOffset(nowMs) > startOffset() || dueToBeSealed(nowMs));
+    synchronized boolean dueToExpire(long nowMs, Rewinds rewinds) {
+        return extras != null && (dueOffset(nowMs, rewinds) > startOffset() || dueToBeSealed(nowMs, rewinds));
     }
 
     synchronized LogIndex.Span span(long offset, int limit) {
@@ -329,14 +344,14 @@ final class LogState extends BatchIndex {
     }
 
     /** Returns the offset to which the log must be trimmed according to its settings; its start if nothing is due. */
-    synchronized long dueOffset(long nowMs) {
+    synchronized long dueOffset(long nowMs, Rewinds rewinds) {
         LogSettings settings = settings();
         long due = startOffset();
         if (settings.maxRecords() > 0) {
             due = Math.max(due, endOffset() - settings.maxRecords());
         }
         if (settings.maxAgeMs() > 0) {
-            due = Math.max(due, offsetAt(nowMs - settings.maxAgeMs()));
+            due = Math.max(due, offsetAt(rewinds.stored(nowMs - settings.maxAgeMs())));
         }
         if (settings.maxBytes() > 0) {
             due = Math.max(due, offsetKeeping(settings.maxBytes()));
@@ -345,9 +360,9 @@ final class LogState extends BatchIndex {
         return compaction().removed().skipBack(due);
     }
 
-    synchronized boolean dueToBeSealed(long nowMs) {
+    synchronized boolean dueToBeSealed(long nowMs, Rewinds rewinds) {
         long idleMs = settings().idleSealMs();
-        return !sealed && idleMs > 0 && nowMs - Math.max(createdMs, lastTimestampMs()) >= idleMs;
+        return !sealed && idleMs > 0 && nowMs - rewinds.visible(Math.max(createdMs, lastTimestampMs())) >= idleMs;
     }
 
     synchronized List<BatchLocation> locate(long offset, int limit) {

@@ -6,6 +6,8 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -78,7 +80,9 @@ final class Upkeep {
     void round() throws IOException {
         running.lock();
         try {
-            for (Command command : index.due(store.nowMs())) {
+            long nowMs = store.nowMs();
+            correctTime(nowMs);
+            for (Command command : index.due(nowMs)) {
                 if (command instanceof Command.Seal seal) {
                     store.sealIfIdle(seal);
                 } else {
@@ -88,6 +92,23 @@ final class Upkeep {
             freeSpace();
         } finally {
             running.unlock();
+        }
+    }
+
+    private void correctTime(long nowMs) throws IOException {
+        // The clock is read again, because appends since nowMs may have moved the time on.
+        if (index.needsRewind(nowMs) && index.needsRewind(store.nowMs())) {
+            LOG.warn(
+                    "the logs have the time {}, but the clock shows {}; setting their time back",
+                    Instant.ofEpochMilli(index.timeMs()),
+                    Instant.ofEpochMilli(nowMs));
+            Command rewind = new Command.Rewind(nowMs);
+            if (index.version() < rewind.stateVersion()) {
+                Result _ = store.submit(_ -> new Command.Upgrade(rewind.stateVersion()));
+            }
+            Result _ = store.submit(Command.Rewind::new);
+        } else if (index.needsTick(nowMs)) {
+            Result _ = store.submit(_ -> new Command.Expire(nowMs, List.of()));
         }
     }
 

@@ -35,6 +35,7 @@ class CommandTest {
             new Command.CommitCursor("a/b", 300, "reader", 77),
             new Command.Append(6, APPEND.items(), true),
             new Command.Upgrade(2),
+            new Command.Rewind(5),
             new Command.Configure(5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L)),
             new Command.Expire(5, List.of(300L, 1L)),
             new Command.Compact(

@@ -147,6 +147,7 @@ final class NaiveLogs {
                 yield new Result.Appends(outcomes);
             }
             case Command.Upgrade _ -> new Result.Appends(List.of());
+            case Command.Rewind _ -> throw new UnsupportedOperationException("RewindTest has the model of times");
             case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) ->
                 transaction(lsn, timestampMs, items, moves);
             case Command.Lease lease -> lease(lsn, lease);

@@ -329,6 +329,39 @@ class LogStoreTest {
         assertThatThrownBy(() -> store.read("age", 0)).isInstanceOf(OffsetTrimmedException.class);
     }
 
+    @Test
+    void recordsAgeAgainAfterTheClockWasAhead() throws Exception {
+        store.create("log", new LogSettings(100, 0, 0, 0));
+        nowMs.set(1_000_000_000);
+        store.append(batch("log", "from the future"));
+        nowMs.set(2_000);
+        store.upkeep();
+        reopen();
+        assertThat(store.describe("log").orElseThrow().lastAppendMs()).isEqualTo(2_000);
+
+        nowMs.set(2_100);
+        store.upkeep();
+        assertThat(contents(store, "log")).hasSize(1);
+        nowMs.set(2_101);
+        store.upkeep();
+        assertThat(contents(store, "log")).isEmpty();
+    }
+
+    @Test
+    void aClockThatWasBehindForAWhileExpiresNothing() throws Exception {
+        nowMs.set(1_000_000_000);
+        store.create("log", new LogSettings(100, 0, 0, 100));
+        store.append(batch("log", "young"));
+        nowMs.set(2_000);
+        store.upkeep();
+        nowMs.set(1_000_000_050);
+        store.upkeep();
+
+        assertThat(contents(store, "log")).hasSize(1);
+        assertThat(store.describe("log").orElseThrow().sealed()).isFalse();
+        assertThat(store.describe("log").orElseThrow().lastAppendMs()).isEqualTo(1_000_000_000);
+    }
+
     /** With many logs a round takes minutes: the look at all of them is old by then. */
     @Test
     void aLogThatIsAppendedToDuringTheRoundIsNotSealedAsIdle() throws Exception {

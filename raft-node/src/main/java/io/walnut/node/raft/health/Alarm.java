@@ -20,7 +20,9 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         LAGGING("the member is more than 10 s behind; run 'walnut explain why-lagging'"),
         UNREACHABLE("the member does not answer the leader; start it, or check the network to its peer port"),
         SECURITY(
-                "the access file differs from another member's, credentials cannot be reloaded, or a certificate is expiring; see the member's log");
+                "the access file differs from another member's, credentials cannot be reloaded, or a certificate is expiring; see the member's log"),
+        FUTURE_TIME(
+                "the time of the logs is more than a minute ahead of the clocks, so records do not age; start and upgrade all members, and check their clocks");
 
         private final String advice;
 

@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
 public final class AlarmRules {
     private static final long SILENT_NANOS = Duration.ofSeconds(5).toNanos();
     private static final long BEHIND_NANOS = Duration.ofSeconds(10).toNanos();
-    private static final long CLOCK_MS = 5_000;
     private static final int TIMES_SLOWER = 4;
 
     /**
@@ -53,10 +52,11 @@ public final class AlarmRules {
         return causes;
     }
 
-    /** A member's silence does not end its alarms. */
+    /** A member's silence does not end its alarms, except the one that it had only as the leader. */
     private int ofSilent(long nowNanos, String node) {
         long since = silentSince.computeIfAbsent(node, _ -> nowNanos);
-        return board.causesOf(node) | (nowNanos - since >= SILENT_NANOS ? Alarm.Kind.UNREACHABLE.bit() : 0);
+        return (board.causesOf(node) & ~Alarm.Kind.FUTURE_TIME.bit())
+                | (nowNanos - since >= SILENT_NANOS ? Alarm.Kind.UNREACHABLE.bit() : 0);
     }
 
     private int ofAnswering(long nowNanos, Reading member, List<Reading> members) {
@@ -77,7 +77,7 @@ public final class AlarmRules {
         int agreement = 0;
         for (Reading other : members) {
             if (other.vitals != null) {
-                agreement += Math.abs(other.vitals.clockMs() - vitals.clockMs()) <= CLOCK_MS ? 1 : -1;
+                agreement += Math.abs(other.vitals.clockMs() - vitals.clockMs()) <= ClusterClock.TOLERANCE_MS ? 1 : -1;
             }
         }
         return bits | vitals.troubles() | (agreement > 0 ? 0 : Alarm.Kind.CLOCK.bit());

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.health.AlarmRules;
+import io.walnut.node.raft.health.ClusterClock;
 import io.walnut.node.raft.health.Vitals;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -69,6 +70,29 @@ public record FollowerNote(
                     note == null ? null : note.vitals));
         }
         return readings;
+    }
+
+    /** Returns the clocks of a leader's voting followers, or null unless the member is a ready leader. */
+    public static ClusterClock.@Nullable Survey clocks(RaftServer.Division division) {
+        long term = division.getInfo().getCurrentTerm();
+        LeaderState leader = LeaderSeam.ready(division);
+        if (leader == null) {
+            return null;
+        }
+        List<ClusterClock.Voter> voters = new ArrayList<>();
+        for (LogAppender appender : LeaderSeam.appenders(leader)) {
+            if (division.getRaftConf().getPeer(appender.getFollowerId()) != null) {
+                Heartbeats follower = ((FollowerAppender) appender).heartbeats;
+                voters.add(new ClusterClock.Voter(follower.clock(), follower.isFailing(), follower::trigger));
+            }
+        }
+        // A leader that steps down drops its appenders, and would look like the only voter.
+        return leader.equals(LeaderSeam.ready(division)) ? new ClusterClock.Survey(term, voters) : null;
+    }
+
+    static ClusterClock.@Nullable Report clockOf(AppendEntriesReplyProto reply, long askedNanos, long answeredNanos) {
+        List<Long> parts = reply.getUnknownFields().getField(VITALS).getVarintList();
+        return parts.size() < 5 ? null : new ClusterClock.Report(parts.get(3), askedNanos, answeredNanos);
     }
 
     private AppendEntriesReplyProto addTo(AppendEntriesReplyProto reply) {

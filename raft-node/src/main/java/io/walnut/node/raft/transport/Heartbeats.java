@@ -1,5 +1,6 @@
 package io.walnut.node.raft.transport;
 
+import io.walnut.node.raft.health.ClusterClock;
 import io.walnut.node.raft.transport.wire.Lane;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -29,7 +30,8 @@ final class Heartbeats {
     private volatile boolean failing;
     private volatile @Nullable Heard last;
 
-    private record Heard(AppendEntriesReplyProto reply, long askedMs, long answeredMs) {}
+    private record Heard(
+            AppendEntriesReplyProto reply, long askedMs, long answeredMs, long askedNanos, long answeredNanos) {}
 
     Heartbeats(FollowerAppender appender) {
         this.appender = appender;
@@ -69,6 +71,12 @@ final class Heartbeats {
         return heard == null ? null : FollowerNote.of(heard.reply, heard.askedMs, heard.answeredMs);
     }
 
+    /** The follower's clock in its last answer, or null. Thread-safe. */
+    ClusterClock.@Nullable Report clock() {
+        Heard heard = last;
+        return heard == null ? null : FollowerNote.clockOf(heard.reply, heard.askedNanos, heard.answeredNanos);
+    }
+
     private void sendIfWanted() {
         if (wanted.get() && sent - answered < MAX_UNANSWERED && appender.isRunning()) {
             send();
@@ -88,6 +96,7 @@ final class Heartbeats {
         }
         long count = ++sent;
         long askedMs = System.currentTimeMillis();
+        long askedNanos = System.nanoTime();
         appender.getFollower().updateLastRpcSendTime(true);
         var _ = appender.transport
                 .call(appender.getFollowerId(), Lane.CONTROL, request, AppendEntriesReplyProto.class)
@@ -97,7 +106,7 @@ final class Heartbeats {
                     }
                     if (reply != null) {
                         answered = Math.max(answered, count);
-                        last = new Heard(reply, askedMs, System.currentTimeMillis());
+                        last = new Heard(reply, askedMs, System.currentTimeMillis(), askedNanos, System.nanoTime());
                         handle(reply, number, matched);
                         sendIfWanted();
                     }
