@@ -1,13 +1,12 @@
 <configuration>
-  <appender name="stderr" class="ch.qos.logback.core.ConsoleAppender">
-    <target>System.err</target>
-    <encoder class="ch.qos.logback.core.encoder.LayoutWrappingEncoder">
-      <layout class="io.walnut.node.logging.LogLine">
-        <format>${WALNUT_LOG_FORMAT:-text}</format>
-      </layout>
-    </encoder>
-  </appender>
-  <appender name="recent" class="io.walnut.node.logging.RecentLines"/>
+  <!--
+    A client on Java 17 finds this file too if it has the whole lib directory of the distribution on its class path. It cannot load
+    the classes of a node, so the appenders depend on the version of Java. java.lang.IO was added in Java 25.
+  -->
+  <define name="isJava25" class="ch.qos.logback.core.property.ResourceExistsPropertyDefiner">
+    <resource>java/lang/IO.class</resource>
+  </define>
+  <include resource="io/walnut/node/logging/appenders-java25-${isJava25}.xml"/>
   <!-- One line per state change. Ratis and netty tell far more than an operator wants; WALNUT_RAFT_LOG_LEVEL brings it back. -->
   <logger name="io.walnut" level="${WALNUT_LOG_LEVEL:-INFO}"/>
   <!-- A change of level is logged even if the new level would hide it. -->
@@ -23,8 +22,4 @@
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerStream" level="ERROR"/>
   <!-- ReportingExporter says the same without a stack trace every few seconds. -->
   <logger name="io.opentelemetry.exporter.otlp.internal.HttpExporter" level="OFF"/>
-  <root level="WARN">
-    <appender-ref ref="recent"/>
-    <appender-ref ref="stderr"/>
-  </root>
 </configuration>

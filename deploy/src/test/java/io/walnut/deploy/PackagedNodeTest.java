@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.marcnuri.helm.Helm;
+import io.walnut.cli.WalnutCli;
 import io.walnut.client.Record;
 import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
@@ -24,10 +25,13 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -99,6 +103,62 @@ class PackagedNodeTest {
 
         start(config, "").close();
         assertThat(isReady(config, "")).isFalse();
+    }
+
+    /** The README of the archive puts all of lib on the class path, with the node's jar and its logback.xml. */
+    @Test
+    void theClientRunsOnAnOlderJavaBesideTheJarsOfTheNode() throws Exception {
+        Path java = olderJava();
+        NodeConfig config = configure("{config: {version: 2}, cluster: {id: one}, tls: {allow-plaintext: true}}");
+
+        try (var _ = start(config, "")) {
+            Shell.Ended ended = client(java, config.ports().client(), "log", "create", "orders");
+
+            assertThat(ended.orThrow()).contains("orders").doesNotContain("logback");
+            assertThat(ended.err()).contains("INFO ").doesNotContain("DEBUG", "Error");
+        }
+    }
+
+    @Test
+    void theStatusOfAReadyNodeHasTheFieldsThatTheChartsHookReads() throws Exception {
+        NodeConfig config = configure("{config: {version: 2}, cluster: {id: one}, tls: {allow-plaintext: true}}");
+
+        try (var _ = start(config, "")) {
+            Path java = Path.of(System.getProperty("java.home"));
+            assertThat(client(java, config.ports().client(), "cluster", "status", "--output=jsonl")
+                            .orThrow())
+                    .hasLineCount(1)
+                    .contains("\"node\":\"n1\"", "\"error\":null");
+        }
+    }
+
+    private static Path olderJava() throws IOException {
+        Path installed = Path.of("/usr/lib/jvm");
+        try (Stream<Path> homes = Files.isDirectory(installed) ? Files.list(installed) : Stream.empty()) {
+            for (Path home : homes.sorted().toList()) {
+                Path release = home.resolve("release");
+                if (Files.exists(release)
+                        && Files.readString(release).matches("(?s).*JAVA_VERSION=\"(1[7-9]|2[0-4]).*")) {
+                    return home;
+                }
+            }
+        }
+        String missing = "THIS TEST NEEDS a Java from 17 to 24 under " + installed;
+        assertThat(System.getenv("CI")).as(missing).isNotEqualTo("true");
+        System.err.println("\n*** " + missing + "\n");
+        return Assumptions.abort(missing);
+    }
+
+    private static Shell.Ended client(Path javaHome, int port, String... arguments) throws Exception {
+        List<String> command = new ArrayList<>(List.of(
+                javaHome.resolve("bin/java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                System.getProperty("java.class.path"),
+                WalnutCli.class.getName(),
+                "--endpoints=127.0.0.1:" + port));
+        command.addAll(List.of(arguments));
+        return Shell.run(Map.of("WALNUT_LOG_LEVEL", "INFO"), "", command);
     }
 
     private void mountSecrets(List<JsonNode> resources, JsonNode pod) throws IOException {
