@@ -3,6 +3,7 @@ package io.walnut.cli;
 import io.walnut.cli.context.Contexts;
 import io.walnut.client.Walnut;
 import io.walnut.text.Printable;
+import io.walnut.text.SystemErrors;
 import java.io.BufferedOutputStream;
 import java.io.Console;
 import java.io.FileDescriptor;
@@ -115,12 +116,11 @@ public record Terminal(
         }
     }
 
-    /** A reader that has gone is no failure; a full disk is. Java distinguishes them only by the message. */
+    /** A reader that has gone is no failure; a full disk is. */
     static IOException failure(IOException e) {
-        String message = String.valueOf(e.getMessage());
-        return message.contains("Broken pipe")
+        return SystemErrors.isBrokenPipe(e)
                 ? new QuietExitException(ExitCode.BROKEN_PIPE, e)
-                : new IOException("the output cannot be written: " + message, e);
+                : new IOException("the output cannot be written: " + e.getMessage(), e);
     }
 
     /** The stream behind picocli's writer, which remembers failures for {@link CheckedOutput#check}. */

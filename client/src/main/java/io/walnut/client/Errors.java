@@ -6,7 +6,7 @@ import io.grpc.protobuf.ProtoUtils;
 import io.walnut.client.WalnutException.Facts;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
-import java.net.ConnectException;
+import io.walnut.text.SystemErrors;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.EnumMap;
@@ -129,7 +129,7 @@ final class Errors {
         if (root instanceof UnknownHostException) {
             return endpoint + " is an unknown host";
         }
-        if (root instanceof ConnectException && String.valueOf(text).contains("refused")) {
+        if (root != null && SystemErrors.isConnectionRefused(root)) {
             return endpoint + " refused the connection";
         }
         return endpoint + ": " + (text == null ? status.getCode().toString() : text);

@@ -1,4 +1,4 @@
-/** Makes text from users and nodes safe to show. Not part of the API. */
+/** Makes text from users and nodes safe to show, and recognises the error messages of the system. Not part of the API. */
 @NullMarked
 package io.walnut.text;
 

@@ -20,6 +20,7 @@ import io.walnut.node.rpc.RpcServer;
 import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.text.SystemErrors;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -189,7 +190,7 @@ public final class Node implements AutoCloseable {
             socket.setReuseAddress(true);
             socket.bind(new InetSocketAddress(config.bindHost(), port));
         } catch (IOException e) {
-            boolean inUse = String.valueOf(e.getMessage()).contains("in use");
+            boolean inUse = SystemErrors.isAddressInUse(e);
             throw new StartException(
                     key + " " + port + " on " + config.bindHost() + " cannot be opened: " + e.getMessage() + "; "
                             + (inUse ? "stop the process that uses it, or set " : "set ") + key
