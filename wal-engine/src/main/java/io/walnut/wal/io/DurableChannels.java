@@ -1,6 +1,7 @@
 package io.walnut.wal.io;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.Channel;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
@@ -18,8 +19,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A pool of channels to one file, opened so that each write is durable when it returns. Each channel serves one write at a
- * time.
+ * A pool of channels to one file, for writes that are durable when they return. Each channel serves one write at a time.
+ *
+ * <p>On Linux, O_DSYNC makes a write durable. On macOS it only hands the bytes to the drive, which may keep them in its cache;
+ * {@link FileChannel#force} flushes that cache with F_FULLFSYNC. So on every system but Linux, {@link #write} also forces.
  *
  * <p>When Linux fails to write back a page, it reports the error once per open file description, to whichever caller syncs
  * first. If two writes shared a channel, the successful one could get the error and the failed one could be reported as
@@ -30,6 +33,7 @@ final class DurableChannels {
 
     private final Path path;
     private final Set<OpenOption> options;
+    private final boolean needsForce;
     private final Lock lock = new ReentrantLock();
     private final Condition returned = lock.newCondition();
     private final ArrayDeque<FileChannel> idle = new ArrayDeque<>(); // guarded by lock, like the fields below
@@ -38,7 +42,13 @@ final class DurableChannels {
     private boolean pooling = true; // whether returned channels are kept for the next write
 
     DurableChannels(Path path, OpenOption... more) {
+        this(System.getProperty("os.name", ""), path, more);
+    }
+
+    /** @param system the name of the operating system, as in {@code os.name} */
+    DurableChannels(String system, Path path, OpenOption... more) {
         this.path = path;
+        this.needsForce = !system.equals("Linux");
         var all = new HashSet<OpenOption>(Set.of(more));
         all.add(StandardOpenOption.WRITE);
         all.add(StandardOpenOption.DSYNC);
@@ -75,6 +85,17 @@ final class DurableChannels {
             }
             returned.awaitUninterruptibly();
             return idle.poll();
+        }
+    }
+
+    /** Writes all remaining bytes through a borrowed channel. They are durable on return. */
+    void write(FileChannel channel, ByteBuffer source, long position) throws IOException {
+        int start = source.position();
+        while (source.hasRemaining()) {
+            channel.write(source, position + source.position() - start);
+        }
+        if (needsForce) {
+            channel.force(false);
         }
     }
 

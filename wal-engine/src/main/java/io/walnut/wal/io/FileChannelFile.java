@@ -152,11 +152,8 @@ final class FileChannelFile implements StorageFile {
 
     private void writeDurably(DurableChannels from, FileChannel channel, ByteBuffer source, long position)
             throws IOException {
-        int start = source.position();
         try {
-            while (source.hasRemaining()) {
-                channel.write(source, position + source.position() - start);
-            }
+            from.write(channel, source, position);
         } catch (ClosedByInterruptException e) {
             Thread.interrupted();
             throw new StorageInterruptedException("interrupted while writing " + path, e);

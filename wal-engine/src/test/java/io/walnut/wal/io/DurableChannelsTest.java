@@ -12,9 +12,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import jdk.jfr.Recording;
+import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DurableChannelsTest {
     @TempDir
@@ -39,6 +43,29 @@ class DurableChannelsTest {
         channels.giveBack(one);
         channels.close();
         assertThat(one.isOpen() || other.isOpen()).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"Linux, 0", "Mac OS X, 1", "Windows 11, 1"})
+    void aWriteIsForcedWhereDsyncDoesNotFlushTheDrive(String system, int forces) throws Exception {
+        Path file = directory.resolve("a");
+        Path events = directory.resolve("events.jfr");
+        var pool = new DurableChannels(system, file);
+        try (Recording recording = new Recording()) {
+            recording.enable("jdk.FileForce").withoutThreshold();
+            recording.start();
+            FileChannel channel = pool.take();
+            pool.write(channel, ByteBuffer.wrap(new byte[] {7, 8}), 1);
+            pool.giveBack(channel);
+            recording.dump(events);
+        } finally {
+            pool.close();
+        }
+
+        assertThat(file).hasBinaryContent(new byte[] {0, 7, 8});
+        assertThat(RecordingFile.readAllEvents(events))
+                .filteredOn(event -> event.hasField("path") && file.toString().equals(event.getString("path")))
+                .hasSize(forces);
     }
 
     @Test
