@@ -25,7 +25,10 @@ import org.slf4j.LoggerFactory;
  * are the same for every backend.
  */
 public final class Backends {
-    /** System property that overrides the backend of the options: {@code auto}, {@code io_uring} or {@code portable}. */
+    /**
+     * System property that overrides the backend of the options: {@code auto}, {@code io_uring} or {@code portable}. A log that writes
+     * through the page cache uses the portable backend with each of them.
+     */
     public static final String PROPERTY = "walnut.wal.backend";
 
     /** Environment variable with the same meaning as {@link #PROPERTY}, which takes precedence. */
@@ -56,7 +59,7 @@ public final class Backends {
      *     message says why
      */
     public static Storage open(Path directory, boolean pastPageCache, Backend wanted) throws IOException {
-        return open(directory, pastPageCache, overridden(wanted), Libc::new);
+        return open(directory, pastPageCache, overridden(wanted, pastPageCache), Libc::new);
     }
 
     /** Opens a directory with the given system calls instead of the real ones, and ignores overrides. For tests. */
@@ -111,7 +114,7 @@ public final class Backends {
                 directory, pastPageCache, (pastPageCache ? "io_uring cannot be used: " : "") + obstacle);
     }
 
-    private static Wanted overridden(Backend wanted) {
+    private static Wanted overridden(Backend wanted, boolean pastPageCache) {
         String by = "the system property " + PROPERTY;
         String text = System.getProperty(PROPERTY);
         if (text == null) {
@@ -123,7 +126,8 @@ public final class Backends {
         }
         return switch (text.strip().toLowerCase(Locale.ROOT)) {
             case "auto" -> new Wanted(Backend.AUTO, by);
-            case "io_uring" -> new Wanted(Backend.IO_URING, by);
+            // An override holds for the whole process, which may also have logs that io_uring never serves.
+            case "io_uring" -> new Wanted(pastPageCache ? Backend.IO_URING : Backend.AUTO, by);
             case "portable" -> new Wanted(Backend.PORTABLE, by);
             default ->
                 throw new IllegalArgumentException(by + " must be auto, io_uring or portable, not \"" + text + "\"");

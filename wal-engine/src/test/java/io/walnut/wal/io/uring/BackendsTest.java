@@ -122,6 +122,22 @@ class BackendsTest {
         }
     }
 
+    /** Every node has such a log. */
+    @Test
+    void overridingTheBackendDoesNotStopALogThatUsesThePageCache() throws Exception {
+        String before = System.setProperty(Backends.PROPERTY, "io_uring");
+        try (Wal wal = Wal.open(directory, WalOptions.defaults().withPastPageCache(false))) {
+            assertThat(wal.backend().backend()).isEqualTo(Backend.PORTABLE);
+            assertThat(wal.backend().reason()).contains("page cache");
+        } finally {
+            if (before == null) {
+                System.clearProperty(Backends.PROPERTY);
+            } else {
+                System.setProperty(Backends.PROPERTY, before);
+            }
+        }
+    }
+
     @Test
     void ringsLeaveNoDescriptorAndNoMapping() throws Exception {
         assumeTrue(has());
