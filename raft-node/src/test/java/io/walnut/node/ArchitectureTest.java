@@ -56,6 +56,13 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("..io.netty..");
 
+    /** A node runs inside tests of services, and Spring Boot 4.1.0 pins gRPC 1.80 with Netty 4.1 there. */
+    @ArchTest
+    static final ArchRule noClassNeedsTheEventLoopsOfNetty42 = noClasses()
+            .should()
+            .dependOnClassesThat()
+            .haveNameMatching(".*\\.io\\.netty\\..*Io(EventLoop|Handle|Registration|Ops).*");
+
     @ArchTest
     static final ArchRule theWireKnowsOnlyTheDoorAndEntries = classes()
             .that()

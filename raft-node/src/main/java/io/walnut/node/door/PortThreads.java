@@ -1,12 +1,11 @@
 package io.walnut.node.door;
 
 import io.grpc.netty.shaded.io.netty.channel.EventLoopGroup;
-import io.grpc.netty.shaded.io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.grpc.netty.shaded.io.netty.channel.epoll.Epoll;
-import io.grpc.netty.shaded.io.netty.channel.epoll.EpollIoHandler;
+import io.grpc.netty.shaded.io.netty.channel.epoll.EpollEventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollServerSocketChannel;
-import io.grpc.netty.shaded.io.netty.channel.nio.NioIoHandler;
+import io.grpc.netty.shaded.io.netty.channel.nio.NioEventLoopGroup;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.ThreadFactory;
@@ -27,8 +26,15 @@ public final class PortThreads implements AutoCloseable {
             prepare.run();
             work.run();
         });
-        group = new MultiThreadIoEventLoopGroup(
-                threads, prepared, Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
+        group = newGroup(threads, prepared);
+    }
+
+    /** Netty 4.2 has replacements for these classes, but a service may pin a gRPC before 1.83, which contains Netty 4.1. */
+    @SuppressWarnings("deprecation")
+    private static EventLoopGroup newGroup(int threads, ThreadFactory factory) {
+        return Epoll.isAvailable()
+                ? new EpollEventLoopGroup(threads, factory)
+                : new NioEventLoopGroup(threads, factory);
     }
 
     public EventLoopGroup group() {
