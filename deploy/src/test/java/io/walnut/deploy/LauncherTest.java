@@ -2,13 +2,16 @@ package io.walnut.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.Main;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -16,6 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine.Model.OptionSpec;
 
 /** The launcher of the distribution, with scripts in the place of Java that print how they were called. */
 class LauncherTest {
@@ -51,6 +56,7 @@ class LauncherTest {
                 fi
                 echo "$0 $*"
                 echo "JAVA_TOOL_OPTIONS=${JAVA_TOOL_OPTIONS:-} LC_ALL=${LC_ALL:-} umask=$(umask)"
+                echo "CLASSPATH=${CLASSPATH:-}"
                 """.formatted(String.join("\n", version)));
         Files.setPosixFilePermissions(java, PosixFilePermissions.fromString("rwxr-xr-x"));
         return directory.resolve(name);
@@ -147,12 +153,96 @@ class LauncherTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"server, 0077", "up, 0077", "demo, 0077", "promote, 0077", "aot-cache, 0022", "read, 0022"})
-    void onlyVerbsThatWriteANodesDataMakeTheirFilesPrivate(String verb, String mask) throws Exception {
+    @CsvSource({
+        "server up demo promote restore backup snapshot clone wal support-bundle, 0077",
+        "aot-cache bench certs chaos, 0022"
+    })
+    void filesArePrivateUnlessTheyAreMeantForOtherUsers(String commands, String mask) throws Exception {
         Path java = home("java25", "openjdk version \"25.0.1\" 2025-10-21 LTS");
 
-        assertThat(output(paths(java, java), "umask 022; " + launcher + " " + verb))
-                .contains("umask=" + mask);
+        for (String command : commands.split(" ", -1)) {
+            assertThat(output(paths(java, java), "umask 022; " + launcher + " " + command))
+                    .contains("umask=" + mask);
+        }
+    }
+
+    /** Every form of every option that the program accepts in front of a command. */
+    private static List<String> globalOptions() {
+        List<String> forms = new ArrayList<>();
+        for (OptionSpec option : Main.commandLine().getCommandSpec().options()) {
+            for (String name : option.names()) {
+                forms.addAll(option.arity().max() == 0 ? List.of(name) : List.of(name + " chaos", name + "=chaos"));
+            }
+        }
+        assertThat(forms).contains("-v", "--context chaos");
+        return forms;
+    }
+
+    @Test
+    void theCommandIsFoundBehindOptions() throws Exception {
+        for (String option : globalOptions()) {
+            assertThat(runOn25(Map.of("WALNUT_HEAP", "8g"), option, "server"))
+                    .contains("-Xmx8g", "-XX:+ExitOnOutOfMemoryError", "Main " + option + " server");
+        }
+        assertThat(runOn25(Map.of("WALNUT_HEAP", "8g"), "--context server read server"))
+                .contains("-Xmx512m");
+    }
+
+    @Test
+    void theLauncherOfACheckoutFindsTheCommandBehindOptions() throws Exception {
+        Path checkout =
+                Files.copy(Path.of("../walnut"), directory.resolve("walnut"), StandardCopyOption.COPY_ATTRIBUTES);
+        for (String module : List.of("deploy", "chaos-tests")) {
+            Shell.install(directory.resolve(module + "/target/walnut-1/bin/walnut"), "echo " + module);
+            Files.createFile(directory.resolve(module + "/target/built"));
+        }
+        // Finds the distribution, but no source that is newer than the build.
+        Shell.install(directory.resolve("tools/find"), "[ \"$2\" != -maxdepth ] || echo \"$1\"/walnut-1/bin/walnut");
+        Map<String, String> path = Map.of("PATH", directory.resolve("tools") + ":" + System.getenv("PATH"));
+
+        for (String option : globalOptions()) {
+            assertThat(output(path, checkout + " " + option + " chaos"))
+                    .as(option)
+                    .isEqualTo("chaos-tests\n");
+            assertThat(output(path, checkout + " " + option + " read chaos"))
+                    .as(option)
+                    .isEqualTo("deploy\n");
+        }
+    }
+
+    @Test
+    void theClassPathIsSortedByBytes() throws Exception {
+        Path lib = Files.createDirectory(directory.resolve("lib")).toRealPath();
+        for (String jar : List.of("b.jar", "a b.jar", "c.jar", "Z.jar", "walnut.aot.jars")) {
+            Files.createFile(lib.resolve(jar));
+        }
+
+        assertThat(runOn25(Map.of(), "read").replace(lib + "/", ""))
+                .doesNotContain(" -cp ")
+                .contains("CLASSPATH=Z.jar:a b.jar:b.jar:c.jar\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "touch -r a.jar time; echo 32MiB >a.jar; touch -r time a.jar",
+                "mv a.jar a-2.jar",
+                "touch c.jar",
+                "rm B.jar",
+                "rm walnut.aot.jars",
+                "touch -t 200001010000 walnut.aot.jars"
+            })
+    void aCacheIsUsedOnlyWithTheJarsThatItWasMadeFrom(String change) throws Exception {
+        String inLib = "cd " + Files.createDirectory(directory.resolve("lib")) + "; ";
+        output(Map.of(), inLib + "echo 64MiB >a.jar; touch B.jar walnut.aot; cksum B.jar a.jar >walnut.aot.jars");
+        assertThat(runOn25(Map.of(), "server"))
+                .contains("-XX:AOTCache=", "-XX:-AOTAdapterCaching")
+                .doesNotContain("Ignoring");
+
+        output(Map.of(), inLib + change);
+
+        assertThat(runOn25(Map.of(), "server")).doesNotContain("AOTCache").contains("Run 'walnut aot-cache'");
+        assertThat(runOn25(Map.of(), "read")).doesNotContain("AOTCache", "Ignoring");
     }
 
     private String runOn25(Map<String, String> environment, String... arguments) throws Exception {

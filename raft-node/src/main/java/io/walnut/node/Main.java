@@ -45,8 +45,7 @@ public final class Main {
                     "walnut: " + LogLine.VARIABLE + " is '" + Printable.of(format) + "'; expected text or json");
             System.exit(ExitCode.USAGE);
         }
-        if (args.length > 0
-                && List.of("wal", "promote", "restore", "cluster").contains(args[0])
+        if (List.of("wal", "promote", "restore", "cluster").contains(command(args))
                 && System.getenv(LOG_LEVEL) == null) {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");
@@ -56,6 +55,21 @@ public final class Main {
                 args.length > 0 && args[0].equals("server") ? WalnutCli.only(new ServerCommand()) : commandLine();
         OutputWatch.install(walnut);
         System.exit(walnut.execute(args));
+    }
+
+    /**
+     * Returns the first argument that is neither an option nor the value of one, or an empty string. The command is needed before
+     * the arguments are parsed, because building the parser already initializes logging.
+     */
+    static String command(String... args) {
+        boolean isValue = false;
+        for (String argument : args) {
+            if (!isValue && !argument.startsWith("-")) {
+                return argument;
+            }
+            isValue = !isValue && argument.matches("--(?!(debug|help|version)$)[^=]*");
+        }
+        return "";
     }
 
     private static int serve(ServerCommand server) {

@@ -13,11 +13,24 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import picocli.CommandLine;
 
 /** The command line as a whole. */
 class MainTest {
+    @Test
+    void theCommandIsFoundBehindEveryGlobalOption() {
+        for (var option : Main.commandLine().getCommandSpec().options()) {
+            for (String name : option.names()) {
+                boolean takesValue = option.arity().max() > 0;
+                assertThat(Main.command(name, "server", "wal")).as(name).isEqualTo(takesValue ? "wal" : "server");
+                assertThat(Main.command(name + "=true", "wal")).as(name).isEqualTo("wal");
+            }
+        }
+        assertThat(Main.command("-v")).isEmpty();
+    }
+
     @TestFactory
     Stream<DynamicTest> everyVerbKnowsHelpAndVersion() {
         List<List<String>> verbs = new ArrayList<>();

@@ -87,7 +87,7 @@ class LargeNodeBench {
             run("aot-cache");
         }
         System.setProperty(QuickStart.HOME, home.toString());
-        System.setProperty("java.class.path", home + "/lib/*");
+        System.setProperty("java.class.path", QuickStart.classPath(home));
     }
 
     /** A client that retries meanwhile pauses for up to 0.4 s between its attempts, so one that comes later is served first. */

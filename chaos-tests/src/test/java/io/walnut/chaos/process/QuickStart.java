@@ -12,6 +12,8 @@ import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -28,8 +30,8 @@ public final class QuickStart implements BeforeAllCallback, AfterAllCallback {
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
     private record Copy(Path home) implements AutoCloseable {
-        String jars() {
-            return home + "/lib/*";
+        String jars() throws IOException {
+            return classPath(home);
         }
 
         @Override
@@ -92,6 +94,17 @@ public final class QuickStart implements BeforeAllCallback, AfterAllCallback {
                 "-XX:SharedArchiveFile=lib/walnut.aot",
                 "-cp",
                 copy.jars());
+        run(home.resolve("lib"), "env", "LC_ALL=C", "sh", "-c", "cksum *.jar >walnut.aot.jars");
+    }
+
+    /** Returns the jars of a distribution in the order of its launcher. */
+    static String classPath(Path home) throws IOException {
+        try (Stream<Path> files = Files.list(home.resolve("lib"))) {
+            return files.map(Path::toString)
+                    .filter(name -> name.endsWith(".jar"))
+                    .sorted()
+                    .collect(Collectors.joining(File.pathSeparator));
+        }
     }
 
     private static void run(Path directory, String... command) throws Exception {

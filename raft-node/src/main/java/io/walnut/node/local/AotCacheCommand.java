@@ -6,7 +6,6 @@ import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -21,7 +20,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description =
                 "Make this installation start faster by creating lib/walnut.aot. Run it again after an update of the"
-                        + " JDK.")
+                        + " JDK or of Walnut.")
 public final class AotCacheCommand implements Callable<Integer> {
     private static final int RECORDS = 20_000;
     /** Enough for the compiler to learn the way of a single append. */
@@ -72,6 +71,7 @@ public final class AotCacheCommand implements Callable<Integer> {
     }
 
     private void create(Path directory, Path cache) throws IOException, InterruptedException {
+        byte[] checksums = AotCache.checksumJars(cache);
         // So small that the training finds, and creates, sealed segments and snapshots.
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .firstPort(port)
@@ -88,7 +88,7 @@ public final class AotCacheCommand implements Callable<Integer> {
                 throw new IOException("the JVM has not written a cache; the end of its output is in "
                         + cluster.node("n1").outputFile());
             }
-            Files.move(created, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            AotCache.install(created, cache, checksums);
             throwaway.done();
         }
     }
