@@ -1,7 +1,8 @@
 # The Walnut node. Build context: the distribution directory (deploy/target/walnut-<version>).
 #   docker build -f deploy/docker/Dockerfile -t walnut deploy/target/walnut-<version>
 # Where no registry can be reached, BASE is a local image with a Java 25 runtime (base-image.sh).
-ARG BASE=eclipse-temurin:25.0.4_7-jre-noble
+# The default is a JDK, because a JRE has no jcmd to take thread dumps, heap dumps and recordings of a running node.
+ARG BASE=eclipse-temurin:25.0.4_7-jdk-noble
 FROM ${BASE}
 
 RUN groupadd --system --gid 7420 walnut \
@@ -10,7 +11,7 @@ RUN groupadd --system --gid 7420 walnut \
 COPY --chown=root:root . /opt/walnut
 # A cache fits only the JDK that made it, so one that came with the directory is useless here.
 ARG AOT_CACHE=true
-RUN rm -f /opt/walnut/lib/walnut.aot && if [ "$AOT_CACHE" = true ]; then /opt/walnut/bin/walnut aot-cache; fi
+RUN rm -f /opt/walnut/lib/walnut.aot /opt/walnut/lib/walnut.aot.jars && if [ "$AOT_CACHE" = true ]; then /opt/walnut/bin/walnut aot-cache; fi
 ENV PATH=/opt/walnut/bin:${PATH} \
     WALNUT_DATA_DIR=/var/lib/walnut/data \
     WALNUT_HEAP=auto

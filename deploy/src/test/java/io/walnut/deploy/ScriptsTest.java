@@ -80,14 +80,55 @@ class ScriptsTest {
         Shell.install(directory.resolve("docker"), "[ $1 != build ] || echo \"$*\" >&2");
 
         assertThat(run(Map.of(), docker + "/build-image.sh").err())
-                .containsPattern("BASE=eclipse-temurin:25\\.\\d+\\.\\d+_\\d+-jre")
+                .containsPattern("BASE=eclipse-temurin:25\\.\\d+\\.\\d+_\\d+-jdk")
                 .contains("AOT_CACHE=true", "-t walnut:local -t walnut:1.2.3_abc ");
+    }
+
+    /** macOS ships bash 3.2. A newer bash cannot be told to reject later syntax, so this looks for it. */
+    @ParameterizedTest
+    @ValueSource(strings = {"../walnut", "src/distribution/bin/walnut", "src/distribution/bin/walnut-ready"})
+    void launchersUseNoSyntaxThatBash32Lacks(String script) throws Exception {
+        assertThat(Files.readAllLines(Path.of(script)))
+                .filteredOn(line -> !line.strip().startsWith("#"))
+                .allSatisfy(line -> assertThat(line)
+                        .as("extended patterns")
+                        .doesNotContainPattern("\\[\\[.* [!=]?= [^ ]*[@?*+!]\\(")
+                        .as("associative arrays, references, and later builtins")
+                        .doesNotContainPattern(
+                                "(declare|local) -[a-z]*[Agn]|\\b(mapfile|readarray|coproc)\\b|\\[\\[ -v ")
+                        .as("later expansions and operators")
+                        .doesNotContainPattern("\\$\\{\\w+(,|\\^|@|\\[-)|&>>|\\|&|;&"));
     }
 
     private Shell.Ended resize(int installed, int wanted) throws Exception {
         return run(
                 Map.of("NAME", "w", "INSTALLED", peers(installed), "WANTED", peers(wanted)),
                 "helm/walnut/scripts/resize.sh");
+    }
+
+    private Shell.Ended rollout(int installed, int wanted, String installedTemplate) throws Exception {
+        Shell.install(directory.resolve("sleep"), "");
+        return run(
+                Map.of(
+                        "NAME",
+                        "w",
+                        "INSTALLED",
+                        peers(installed),
+                        "WANTED",
+                        peers(wanted),
+                        "INSTALLED_TEMPLATE",
+                        installedTemplate,
+                        "WANTED_TEMPLATE",
+                        "new"),
+                "helm/walnut/scripts/rollout.sh");
+    }
+
+    /** The fields of {@code cluster status} that the script reads. PackagedNodeTest checks them against a real node. */
+    private static String status(String pods) {
+        Map<Character, String> errors = Map.of('+', "null", '-', "\"catching up\"", '?', "\"no answer\"");
+        return IntStream.range(0, pods.length())
+                .mapToObj(i -> "{\"node\":\"w-%d\",\"error\":%s}".formatted(i, errors.get(pods.charAt(i))))
+                .collect(Collectors.joining("\n"));
     }
 
     private static String peers(int count) {
