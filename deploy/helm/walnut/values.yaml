@@ -32,6 +32,9 @@ external:
   type: NodePort
   # The node port of pod 0; the other pods get the following ones. 0 = Kubernetes chooses.
   firstNodePort: 0
+  # externalTrafficPolicy of the services. Local keeps the clients' addresses, which a network policy and the audit log need, but a
+  # node port then answers only on the machine of its pod. Empty = Cluster.
+  trafficPolicy: ""
   annotations: {}
 
 # Limits who may connect to the pods. Only the nodes reach the peer port.
@@ -59,8 +62,8 @@ tls:
   # Further DNS names and addresses under which clients reach the nodes.
   extraHosts: []
   extraIPs: []
-  # How long a certificate is valid. The chart's CA is valid for 3650 days.
-  days: 1825
+  # How long a certificate is valid. Empty = 1825 with the chart's CA, which is valid for 3650 days, and 90 with cert-manager.
+  days:
   # Raise it to renew the certificates of the chart's CA. The CA stays, and the pods do not restart.
   revision: 1
 
@@ -135,6 +138,9 @@ tolerations: []
 priorityClassName: ""
 # An existing service account. The pods get no token for the Kubernetes API.
 serviceAccountName: ""
+# Replaces the pods' securityContext as a whole. docs/KUBERNETES.md has the value for OpenShift. Empty = {runAsNonRoot: true,
+# runAsUser: 7420, runAsGroup: 7420, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}.
+podSecurityContext: {}
 
 # For the pods of the nodes.
 podLabels: {}

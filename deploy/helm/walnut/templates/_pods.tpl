@@ -1,15 +1,28 @@
+{{/* The default is not in values.yaml, because Helm would merge it into the user's value, and OpenShift needs the ids left out. */}}
+{{- define "walnut.podSecurityContext" -}}
+{{- if .Values.podSecurityContext -}}
+{{ toYaml .Values.podSecurityContext }}
+{{- else -}}
+runAsNonRoot: true
+runAsUser: 7420
+runAsGroup: 7420
+fsGroup: 7420
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile: {type: RuntimeDefault}
+{{- end }}
+{{- end }}
+
+{{/* A checksum that changes exactly when Kubernetes would restart the pods of the nodes. */}}
+{{- define "walnut.templateChecksum" -}}
+{{ (include (print .Template.BasePath "/statefulset.yaml") . | fromYaml).spec.template | toJson | sha256sum }}
+{{- end }}
+
 {{/* What the pods of nodes, hooks and tests have in common. */}}
 {{- define "walnut.pod" -}}
 automountServiceAccountToken: false
 # Else Kubernetes makes up variables for services: WALNUT_CLIENT_PORT=tcp://... for one called walnut-client.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 7420
-  runAsGroup: 7420
-  fsGroup: 7420
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{- include "walnut.podSecurityContext" . | nindent 2 }}
 {{- with .Values.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -88,7 +101,9 @@ volumes:
 {{- $env := list
     (dict "name" "NAME" "value" $name)
     (dict "name" "WANTED" "value" (include "walnut.peers" .root))
-    (dict "name" "INSTALLED" "valueFrom" (dict "configMapKeyRef" (dict "name" (print $name "-members") "key" "peers" "optional" true))) -}}
+    (dict "name" "INSTALLED" "valueFrom" (dict "configMapKeyRef" (dict "name" (print $name "-members") "key" "peers" "optional" true)))
+    (dict "name" "WANTED_TEMPLATE" "value" (include "walnut.templateChecksum" .root))
+    (dict "name" "INSTALLED_TEMPLATE" "valueFrom" (dict "configMapKeyRef" (dict "name" (print $name "-members") "key" "template" "optional" true))) -}}
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -61,7 +61,7 @@ The defaults of values.yaml are repeated here, because `helm upgrade --reuse-val
     "adminSecret" (coalesce $tls.adminSecret $tls.existingSecret (print $name "-admin"))
     "accessSecret" (ternary $access.existingSecret (print $name "-access") (empty $access.rules))
     "clients" $clients
-    "tls" (merge (deepCopy $tls) (dict "days" 1825 "revision" 1))
+    "tls" (merge (deepCopy $tls) (dict "days" (ternary 1825 90 (empty $tls.issuerRef)) "revision" 1))
     "access" $access | toYaml }}
 {{- end }}
 

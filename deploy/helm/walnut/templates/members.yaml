@@ -21,7 +21,8 @@ metadata:
     {{- include "walnut.labels" . | nindent 4 }}
 data:
   peers: {{ include "walnut.peers" . | quote }}
+  template: {{ include "walnut.templateChecksum" . | quote }}
 ---
-# Changes the members before the pods change, and ends before Helm's default timeout. Every revision has this job, because a
-# rollback runs the hooks of the revision that it returns to.
-{{ include "walnut.hook" (dict "root" . "name" "resize" "hooks" "pre-upgrade,pre-rollback" "seconds" 280 "scripts" (list "resize.sh") "early" true) }}
+# Before the pods change, checks that restarting them is safe, and changes the members. It ends before Helm's default timeout.
+# Every revision has this job, because a rollback runs the hooks of the revision that it returns to.
+{{ include "walnut.hook" (dict "root" . "name" "resize" "hooks" "pre-upgrade,pre-rollback" "seconds" 280 "scripts" (list "rollout.sh" "resize.sh") "early" true) }}

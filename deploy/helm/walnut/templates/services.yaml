@@ -47,6 +47,9 @@ metadata:
   {{- end }}
 spec:
   type: {{ $external.type | default "NodePort" }}
+  {{- with $external.trafficPolicy }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   publishNotReadyAddresses: true
   selector:
     {{- include "walnut.selector" $ | nindent 4 }}

@@ -59,11 +59,15 @@ spec:
         {{- end }}
       {{- end }}
       {{- if .Values.persistence.takeOwnership }}
+      {{- $ids := include "walnut.podSecurityContext" . | fromYaml }}
+      {{- if not $ids.runAsUser }}
+      {{- fail "persistence.takeOwnership needs to know the node's user. Set podSecurityContext.runAsUser, or turn takeOwnership off" }}
+      {{- end }}
       initContainers:
         - name: take-ownership
           image: {{ include "walnut.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [chown, "7420:7420", /var/lib/walnut]
+          command: [chown, "{{ int64 $ids.runAsUser }}{{ with $ids.runAsGroup }}:{{ int64 . }}{{ end }}", /var/lib/walnut]
           securityContext:
             runAsNonRoot: false
             runAsUser: 0

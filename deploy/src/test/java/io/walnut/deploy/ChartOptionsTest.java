@@ -13,7 +13,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -55,6 +57,90 @@ class ChartOptionsTest {
         assertThat(only(five, "StatefulSet").at("/spec/template"))
                 .isEqualTo(only(three, "StatefulSet").at("/spec/template"));
         assertThat(named(five, "Certificate", "walnut-tls")).isEqualTo(named(three, "Certificate", "walnut-tls"));
+    }
+
+    @Test
+    void theHookChecksTheRolloutExactlyWhenThePodsChange() throws Exception {
+        Path chart = chartWithoutHookAnnotations();
+        JsonNode installed =
+                named(render(chart, ISSUER), "ConfigMap", "walnut-members").at("/data");
+        Shell.install(directory.resolve("bin/sleep"), "");
+        Shell.install(directory.resolve("bin/walnut"), """
+                echo '{"node":"walnut-0","error":"no answer"}'
+                printf '{"node":"walnut-%s","error":null}\\n' 1 2
+                """);
+
+        for (String values : List.of("", "replicaCount: 5", "networkPolicy: {enabled: true}")) {
+            assertThat(runHook(chart, values, installed).orThrow()).as(values).contains("walnut-2");
+        }
+        for (String values : List.of("image: {tag: '2'}", "config: {wal: {segment-size: 32MiB}}", "heap: 1g")) {
+            Shell.Ended ended = runHook(chart, values, installed);
+            assertThat(ended.exitCode()).as(values).isOne();
+            assertThat(ended.err()).contains("Not ready: walnut-0. This change would restart walnut-2 first");
+        }
+    }
+
+    /** Runs the command of the job with the variables that Kubernetes would give it. */
+    private Shell.Ended runHook(Path chart, String values, JsonNode installed) throws Exception {
+        JsonNode job = only(render(chart, ISSUER + values), "Job");
+        assertThat(job.at("/metadata/annotations/hook").asText()).isEqualTo("pre-upgrade,pre-rollback");
+        JsonNode container = job.at("/spec/template/spec/containers/0");
+        Map<String, String> environment = new HashMap<>();
+        for (JsonNode variable : container.at("/env")) {
+            JsonNode key = variable.at("/valueFrom/configMapKeyRef/key");
+            JsonNode value = key.isMissingNode() ? variable.at("/value") : installed.path(key.asText());
+            environment.put(variable.at("/name").asText(), value.asText());
+        }
+        environment.put("PATH", directory.resolve("bin") + ":" + System.getenv("PATH"));
+        return Shell.run(
+                environment,
+                "",
+                container.at("/command").valueStream().map(JsonNode::asText).toList());
+    }
+
+    @Test
+    void theDocumentedValuesForOpenShiftLeaveAllIdsToTheCluster() throws IOException {
+        String documented = Files.readString(Path.of("../docs/KUBERNETES.md"))
+                .split("### OpenShift", 2)[1]
+                .split("```(yaml)?", 3)[1];
+
+        assertThat(render(chartWithoutHookAnnotations(), ISSUER + documented))
+                .filteredOn(each -> each.at("/spec/template/spec").isObject())
+                .hasSize(2)
+                .allSatisfy(each -> assertThat(each.at("/spec/template/spec").toString())
+                        .contains("\"runAsNonRoot\":true", "RuntimeDefault")
+                        .doesNotContain("runAsUser", "runAsGroup", "\"fsGroup\""));
+    }
+
+    @Test
+    void aVolumeIsGivenToTheUserOfTheSecurityContext() throws IOException {
+        JsonNode pod = only(render(ISSUER + """
+                podSecurityContext: {runAsUser: 1000680000, runAsGroup: 5, fsGroup: 5}
+                persistence: {takeOwnership: true}
+                """), "StatefulSet").at("/spec/template/spec");
+
+        assertThat(pod.at("/securityContext/runAsUser").asText()).isEqualTo("1000680000");
+        assertThat(pod.at("/initContainers/0/command/1").asText()).isEqualTo("1000680000:5");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', 0", "Local, 3"})
+    void externalServicesCanKeepTheAddressesOfClients(String policy, int services) throws IOException {
+        assertThat(render(ISSUER + "external: {enabled: true, trafficPolicy: '" + policy + "'}"))
+                .filteredOn(each -> each.at("/spec").has("externalTrafficPolicy"))
+                .hasSize(services)
+                .allMatch(
+                        each -> each.at("/spec/externalTrafficPolicy").asText().equals(policy));
+    }
+
+    /** Only a renewal brings a renewed CA into the secrets. */
+    @ParameterizedTest
+    @CsvSource({"'', 2160h", "'days: 365', 8760h"})
+    void certManagerRenewsCertificatesOftenByDefault(String days, String duration) throws IOException {
+        assertThat(render("tls: {issuerRef: {name: ca}, " + days + "}"))
+                .filteredOn(each -> each.at("/kind").asText().equals("Certificate"))
+                .extracting(each -> each.at("/spec/duration").asText())
+                .containsOnly(duration);
     }
 
     @Test
@@ -193,12 +279,7 @@ class ChartOptionsTest {
 
     @Test
     void versionsWithAPlusMakeValidLabelsAndTags() throws IOException {
-        Path chart = directory.resolve("walnut");
-        try (Stream<Path> files = Files.walk(CHART)) {
-            for (Path file : files.toList()) {
-                Files.copy(file, chart.resolve(CHART.relativize(file)));
-            }
-        }
+        Path chart = copyChart();
         Files.writeString(
                 chart.resolve("Chart.yaml"),
                 "{apiVersion: v2, name: walnut, version: 1.2.3+" + "a".repeat(49) + ".b, appVersion: 1.2.3+abc}");
@@ -225,10 +306,29 @@ class ChartOptionsTest {
                 "tls: {issuerRef: {name: ca}, existingSecret: nodes} | remove one or the other",
                 "tls: {issuerRef: {name: ca}, enabled: false} | need TLS",
                 "{tls: {existingSecret: nodes}, metrics: {serviceMonitor: {enabled: true}}} | Set metrics.serviceMonitor.tlsSecret",
+                "{podSecurityContext: {runAsNonRoot: true}, persistence: {takeOwnership: true}} | Set podSecurityContext.runAsUser",
                 "replicaCount: 4 | replicaCount"
             })
     void valuesThatCannotWorkAreRefused(String values, String reason) {
         assertThatThrownBy(() -> render(values)).hasMessageContaining(reason);
+    }
+
+    private Path copyChart() throws IOException {
+        Path chart = directory.resolve("walnut");
+        try (Stream<Path> files = Files.walk(CHART)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, chart.resolve(CHART.relativize(file)));
+            }
+        }
+        return chart;
+    }
+
+    /** Returns a copy of the chart in which the jobs are ordinary objects, so that they are rendered. */
+    private Path chartWithoutHookAnnotations() throws IOException {
+        Path chart = copyChart();
+        Path pods = chart.resolve("templates/_pods.tpl");
+        Files.writeString(pods, Files.readString(pods).replace("helm.sh/hook", "hook"));
+        return chart;
     }
 
     private static boolean selects(JsonNode selector, JsonNode object) {

@@ -96,6 +96,31 @@ class KubernetesTest {
     }
 
     @Test
+    void anUpgradeRestartsNoPodWhileALowerOneIsUnready() throws Exception {
+        release.install(CHART, SMALL);
+        release.awaitReady(3);
+        // Pod 0 stays pending on the cordoned machine, while the toleration lets the job of the hook run there.
+        String machine = release.field("pod/" + pod(0), ".spec.nodeName");
+        String[] change = {"tolerations[0].operator=Exists", "config.snapshot.every=5m"};
+        List<String> before;
+        release.kubectl("cordon", machine);
+        try {
+            release.kubectl("delete", "pod", pod(0));
+            before = List.of(release.uid(pod(1)), release.uid(pod(2)));
+
+            assertThatThrownBy(() -> release.upgrade(change)).hasMessageContaining("pre-upgrade");
+            assertThat(release.kubectl("logs", "job/" + NAME + "-resize")).contains("Not ready: " + pod(0));
+            assertThat(List.of(release.uid(pod(1)), release.uid(pod(2)))).isEqualTo(before);
+        } finally {
+            release.kubectl("uncordon", machine);
+        }
+        release.awaitReady(3);
+        release.upgrade(change);
+        release.awaitReady(3);
+        assertThat(uids(3)).doesNotContainAnyElementsOf(before);
+    }
+
+    @Test
     void scalesOutAndInUnderLoadWithoutARestart() throws Exception {
         release.install(CHART, SMALL, "external.enabled=true");
         release.awaitReady(3);

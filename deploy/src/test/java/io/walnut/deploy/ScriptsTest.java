@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The scripts of the chart and the image, with stand-ins for the programs that they call. */
 class ScriptsTest {
@@ -45,6 +46,53 @@ class ScriptsTest {
         Shell.install(directory.resolve("sleep"), "");
 
         assertThat(resize(installed, wanted).exitCode()).isEqualTo(exitCode);
+    }
+
+    /** @param pods for each installed pod, + if it is ready, - if it is not, and ? if it does not answer */
+    @ParameterizedTest
+    @CsvSource({
+        "+++, 3, ''",
+        "?++, 3, w-0",
+        "+-+, 3, w-1",
+        "-?+++, 5, 'w-0, w-1'",
+        "++?, 3, ''",
+        "+++-?, 5, ''",
+        "--?, 3, ''",
+        "-, 1, ''",
+        "+++?+, 3, ''",
+        "?++++, 3, w-0",
+        "?++, 5, w-0"
+    })
+    void aRolloutIsRefusedIfItWouldRestartAReadyPodBeforeAnUnreadyOne(String pods, int wanted, String unready)
+            throws Exception {
+        Shell.install(directory.resolve("walnut"), "echo '" + status(pods) + "'");
+
+        Shell.Ended ended = rollout(pods.length(), wanted, "old");
+
+        assertThat(ended.exitCode()).as(ended.err()).isEqualTo(unready.isEmpty() ? 0 : 1);
+        if (!unready.isEmpty()) {
+            assertThat(ended.err()).contains("Not ready: " + unready + ". ", "--no-hooks");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3, new, 0", "3, '', 1", "0, '', 0"})
+    void anUnreadyPodBlocksOnlyAChangeThatMayRestartPods(int installed, String template, int exitCode)
+            throws Exception {
+        Shell.install(directory.resolve("walnut"), "echo '" + status("?++") + "'");
+
+        assertThat(rollout(installed, 3, template).exitCode()).isEqualTo(exitCode);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"?--, ?++, 1", "-++, +++, 0", "'', '', 0"})
+    void aPassingStateDoesNotDecideAboutARollout(String first, String later, int exitCode) throws Exception {
+        Shell.install(directory.resolve("walnut"), """
+                if mkdir "$0.asked" 2>/dev/null; then echo '%s'; exit 4; fi
+                echo '%s'
+                """.formatted(status(first), status(later)));
+
+        assertThat(rollout(3, 3, "old").exitCode()).isEqualTo(exitCode);
     }
 
     @ParameterizedTest
