@@ -234,6 +234,9 @@ class FullDiskTest {
                 .says("full", "free or add room", "trim or remove logs");
         create.await(LIMIT).expect(4).says("full");
         Await.until("a leader", () -> !walnut.status().leaderId().isEmpty());
+        assertThat(walnut.createLogIfAbsent(LOG).endOffset()).isEqualTo(appended.size());
+        walnut.commitCursor(LOG, "reader", 1);
+        walnut.removeCursor(LOG, "reader");
 
         for (Path file2 : ballast) {
             Files.delete(file2);

@@ -447,8 +447,12 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
 
     /** Answers for a log that exists without writing an entry. The barrier keeps a deposed leader from answering wrongly. */
     private CompletableFuture<Created> createWhileFull(String name, boolean ifAbsent, RequestException full) {
-        return readBarrier().thenApply(_ -> {
-            LogInfo log = find(name).orElseThrow(() -> new CompletionException(full));
+        if (find(name).isEmpty()) {
+            return CompletableFuture.failedFuture(full);
+        }
+        return readBarrier().handle((_, failure) -> {
+            // A failed barrier has changed nothing, so it must not look like an unknown outcome.
+            LogInfo log = find(name).filter(_ -> failure == null).orElseThrow(() -> new CompletionException(full));
             if (!ifAbsent) {
                 throw new CompletionException(
                         RequestException.of(ErrorCode.ERROR_CODE_LOG_EXISTS, "log '" + name + "' already exists"));
