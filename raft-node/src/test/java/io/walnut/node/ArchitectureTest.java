@@ -7,7 +7,11 @@ import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nam
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
@@ -15,8 +19,11 @@ import com.tngtech.archunit.lang.ArchRule;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.security.TlsContexts;
+import java.io.IOException;
 import java.io.ObjectInputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.regex.Pattern;
 import org.apache.ratis.client.RaftClient;
 
 /** What this module's packages may know of. */
@@ -56,12 +63,19 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("..io.netty..");
 
-    /** A node runs inside tests of services, and Spring Boot 4.1.0 pins gRPC 1.80 with Netty 4.1 there. */
+    /**
+     * A node runs inside tests of services, and Spring Boot 4.1.0 pins gRPC 1.80 with Netty 4.1 there. This reads the class files,
+     * because ArchUnit does not see the types in stack map frames, which the verifier loads.
+     */
     @ArchTest
-    static final ArchRule noClassNeedsTheEventLoopsOfNetty42 = noClasses()
-            .should()
-            .dependOnClassesThat()
-            .haveNameMatching(".*\\.io\\.netty\\..*Io(EventLoop|Handle|Registration|Ops).*");
+    static void noClassNeedsTheEventLoopsOfNetty42(JavaClasses classes) throws IOException {
+        Pattern onlyIn42 = Pattern.compile("/io/netty/[\\w/]*Io(EventLoop|Handle|Registration|Ops)");
+        for (JavaClass each : classes) {
+            String file =
+                    Files.readString(Path.of(each.getSource().orElseThrow().getUri()), ISO_8859_1);
+            assertThat(onlyIn42.matcher(file).find()).as(each.getName()).isFalse();
+        }
+    }
 
     @ArchTest
     static final ArchRule theWireKnowsOnlyTheDoorAndEntries = classes()

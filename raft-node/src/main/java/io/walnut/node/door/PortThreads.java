@@ -32,9 +32,12 @@ public final class PortThreads implements AutoCloseable {
     /** Netty 4.2 has replacements for these classes, but a service may pin a gRPC before 1.83, which contains Netty 4.1. */
     @SuppressWarnings("deprecation")
     private static EventLoopGroup newGroup(int threads, ThreadFactory factory) {
-        return Epoll.isAvailable()
-                ? new EpollEventLoopGroup(threads, factory)
-                : new NioEventLoopGroup(threads, factory);
+        // For a conditional expression, javac would name the common superclass in the class file, and only 4.2 has that
+        // one.
+        if (Epoll.isAvailable()) {
+            return new EpollEventLoopGroup(threads, factory);
+        }
+        return new NioEventLoopGroup(threads, factory);
     }
 
     public EventLoopGroup group() {
