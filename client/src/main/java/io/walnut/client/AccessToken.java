@@ -81,7 +81,7 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
         String token;
         try {
             token = Objects.requireNonNullElse(source.get(), "").strip();
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             // Worth a retry: the service that issues tokens may be back in a moment.
             call.fail(Status.UNAVAILABLE.withCause(Errors.unavailable(
                     "the supplier of this client's access token threw "

@@ -9,6 +9,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Appends a stream of records to one log, in order. Obtained from {@link Walnut#appender(String)}.
@@ -379,6 +380,9 @@ public final class Appender implements AutoCloseable {
                 acknowledgedRecords.addAndGet(appended.count());
                 onAcknowledged.accept(appended);
             }
+        } catch (RuntimeException | Error e) { // it would fail the future of a batch that was appended
+            LoggerFactory.getLogger(Walnut.class)
+                    .warn("log={}: the listener for acknowledgements threw an exception", pipeline.log(), e);
         } finally {
             lock.lock();
             try {

@@ -23,7 +23,7 @@ final class LeasedLog {
     private final CursorLease lease;
     private final Worker.Handler handler;
     private final int maxRecords;
-    private final Consumer<Exception> onFailure;
+    private final Consumer<Throwable> onFailure;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
     private volatile @Nullable LogReader reader;
@@ -31,7 +31,7 @@ final class LeasedLog {
     /** Where the cursor is. Used only by the thread that processes the log. */
     private long cursor;
 
-    LeasedLog(Walnut walnut, CursorLease lease, Worker.Handler handler, int maxRecords, Consumer<Exception> onFailure) {
+    LeasedLog(Walnut walnut, CursorLease lease, Worker.Handler handler, int maxRecords, Consumer<Throwable> onFailure) {
         this.walnut = walnut;
         this.lease = lease;
         this.handler = handler;
@@ -49,7 +49,7 @@ final class LeasedLog {
             while (isWorking()) {
                 follow();
             }
-        } catch (Exception e) {
+        } catch (Exception | Error e) {
             onFailure.accept(e);
         } finally {
             stop();
@@ -124,7 +124,7 @@ final class LeasedLog {
     private void release() {
         try {
             walnut.release(lease);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             onFailure.accept(e);
         } finally {
             ended.countDown();
@@ -136,8 +136,8 @@ final class LeasedLog {
         return walnut.extendAsync(lease, duration).exceptionally(failure -> {
             boolean unexpected = isWorking();
             stop();
-            if (unexpected && failure.getCause() instanceof Exception cause) {
-                onFailure.accept(cause);
+            if (unexpected) {
+                onFailure.accept(Objects.requireNonNullElse(failure.getCause(), failure));
             }
             return lease;
         });

@@ -110,7 +110,7 @@ final class MemberDiscovery {
                         @Override
                         public void onCompleted() {}
                     });
-        } catch (RuntimeException e) { // a bad address, or the client was closed
+        } catch (RuntimeException | Error e) { // a bad address, a failing interceptor, or a closed client
             answer.completeExceptionally(e);
         }
         return answer;

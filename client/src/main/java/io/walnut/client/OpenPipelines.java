@@ -50,7 +50,7 @@ final class OpenPipelines {
         try {
             submit(log, batch);
             return batch;
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             batch.future.completeExceptionally(e); // ends its span
             throw e;
         }
@@ -90,14 +90,18 @@ final class OpenPipelines {
 
     /** Enforces deadlines, and closes idle pipelines. To be called every few milliseconds. */
     void tick() {
-        ofAppenders.forEach(OpenPipelines::tick);
-        shared.forEach((log, pipeline) -> {
-            if (pipeline.closeIfIdle(shared.size() > MAX_KEPT ? 1 : MAX_IDLE_NANOS, this::retire)) {
-                shared.remove(log, pipeline);
-            } else {
-                tick(pipeline);
-            }
-        });
+        try {
+            ofAppenders.forEach(OpenPipelines::tick);
+            shared.forEach((log, pipeline) -> {
+                if (pipeline.closeIfIdle(shared.size() > MAX_KEPT ? 1 : MAX_IDLE_NANOS, this::retire)) {
+                    shared.remove(log, pipeline);
+                } else {
+                    tick(pipeline);
+                }
+            });
+        } catch (RuntimeException | Error e) { // the executor would never call this method again
+            LOG.error("cannot check the deadlines of appends; trying again", e);
+        }
     }
 
     private void retire(PendingBatches closed) {
@@ -118,7 +122,7 @@ final class OpenPipelines {
     private static void tick(AppendPipeline pipeline) {
         try {
             pipeline.tick();
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             pipeline.fail(Errors.internal("the client failed to send: " + e, e));
         }
     }

@@ -57,7 +57,7 @@ final class PendingBatch {
             try {
                 traceparent = Objects.requireNonNull(
                         tracer.begin(log, batch.getCount(), gathered, future.minimalCompletionStage()));
-            } catch (RuntimeException e) {
+            } catch (RuntimeException | Error e) {
                 LOG.debug("log={}: the tracer has failed", log, e);
             }
         }

@@ -103,7 +103,7 @@ final class ProducerSession {
         String target = stream == null ? retries.target() : stream.endpoint();
         try {
             sendUnsentTo(target);
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             // If it were thrown on, it would end the timer task that enforces the deadlines.
             sendAgain(target, Errors.unavailable(target + ": " + e.getMessage(), e), "");
         }

@@ -20,7 +20,7 @@ final class RecordSubscription implements Flow.Subscription {
     private final AtomicLong demand = new AtomicLong();
     private volatile @Nullable Thread thread;
     private volatile @Nullable LogReader reader;
-    private volatile @Nullable RuntimeException failure;
+    private volatile @Nullable Throwable failure;
     private volatile boolean cancelled;
 
     private RecordSubscription() {}
@@ -58,7 +58,7 @@ final class RecordSubscription implements Flow.Subscription {
             } else {
                 subscriber.onError(failure);
             }
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             LOG.warn("a subscriber threw an exception, so its subscription is cancelled", e);
         } finally {
             thread = null; // its task refers to the subscriber
@@ -83,7 +83,7 @@ final class RecordSubscription implements Flow.Subscription {
                     throw Errors.interrupted("waiting for a subscriber", false, null);
                 }
             }
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             fail(e);
         }
         return null;
@@ -114,7 +114,7 @@ final class RecordSubscription implements Flow.Subscription {
         fail(new IllegalStateException("this client is closed"));
     }
 
-    private void fail(RuntimeException cause) {
+    private void fail(Throwable cause) {
         failure = cause;
         stopWaiting();
     }

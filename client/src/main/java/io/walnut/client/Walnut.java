@@ -227,13 +227,18 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     @Override
     public void close() {
         cluster.transport().refuse();
-        pipelines.close();
-        closeReaders();
-        timer.shutdownNow();
-        // Again, for an append that began before refuse() and whose retry the timer has just dropped.
-        pipelines.close();
-        async.close();
-        cluster.transport().close();
-        onClose.run();
+        try {
+            // These cancel calls, which runs the program's interceptors. They may throw.
+            pipelines.close();
+            closeReaders();
+            timer.shutdownNow();
+            // Again, for an append that began before refuse() and whose retry the timer has just dropped.
+            pipelines.close();
+        } finally {
+            timer.shutdownNow();
+            async.close();
+            cluster.transport().close();
+            onClose.run();
+        }
     }
 }

@@ -12,6 +12,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.slf4j.Logger;
@@ -85,7 +86,8 @@ public final class Worker implements AutoCloseable {
 
         /**
          * Sets a listener for failures, which gets the name of the log as well. By default they are logged. The worker tries again
-         * after each failure, except after {@link WalnutException.OffsetTrimmed}, where it continues at the start of the log.
+         * after each failure, except after {@link WalnutException.OffsetTrimmed}, where it continues at the start of the log. An
+         * {@link Error} is passed as the cause of an {@link ExecutionException}.
          */
         public Builder onFailure(BiConsumer<String, Exception> listener) {
             onFailure = Objects.requireNonNull(listener, "listener");
@@ -148,7 +150,7 @@ public final class Worker implements AutoCloseable {
                 round = Deadline.in(lease.dividedBy(3));
                 try {
                     balance(round);
-                } catch (RuntimeException e) {
+                } catch (RuntimeException | Error e) {
                     report(roster.log(), e);
                 }
             } while (!closing.await(round.remainingNanos(), TimeUnit.NANOSECONDS) && !isClientClosed());
@@ -158,7 +160,7 @@ public final class Worker implements AutoCloseable {
                 log.awaitEnd(end);
             }
             roster.leave();
-        } catch (InterruptedException | RuntimeException e) {
+        } catch (InterruptedException | RuntimeException | Error e) {
             leased.values().forEach(LeasedLog::stop);
             report(roster.log(), e);
         }
@@ -190,8 +192,8 @@ public final class Worker implements AutoCloseable {
         try {
             CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
             LeasedLog work = new LeasedLog(walnut, taken, handler, maxRecords, failure -> report(log, failure));
+            work.start(); // first, because the lease must not be extended if no thread can be started
             leased.put(log, work);
-            work.start();
             return true;
         } catch (WalnutException.CursorLeased e) {
             return false;
@@ -205,12 +207,13 @@ public final class Worker implements AutoCloseable {
         return walnut.cluster.transport().isClosed();
     }
 
-    private void report(String log, Exception failure) {
+    private void report(String log, Throwable failure) {
         try {
             if (!isClientClosed()) {
-                onFailure.accept(log, failure);
+                onFailure.accept(
+                        log, failure instanceof Exception exception ? exception : new ExecutionException(failure));
             }
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             LOG.warn("group={} log={}: the listener for failures threw an exception", group, log, e);
         }
     }

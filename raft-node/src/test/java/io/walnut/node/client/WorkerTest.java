@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -98,6 +99,31 @@ class WorkerTest extends WithNode {
         }
         assertThat(values("lost-out")).isEmpty();
         assertThat(walnut.cursor("lost", "loser")).hasValue(0);
+    }
+
+    @Test
+    void errorsOfTheHandlerAndOfTheListenerDoNotStopAWorker() throws Exception {
+        walnut.createLog("errors");
+        Error missing = new NoClassDefFoundError("Mapper");
+        List<Exception> failures = new CopyOnWriteArrayList<>();
+        AtomicInteger calls = new AtomicInteger();
+        try (Worker _ = walnut.worker("erring", List.of("errors", "errors-late"))
+                .lease(LEASE)
+                .onFailure((log, e) -> {
+                    failures.add(e);
+                    throw new AssertionError("a broken listener");
+                })
+                .start((log, records) -> {
+                    if (calls.incrementAndGet() == 1) {
+                        throw missing;
+                    }
+                    return List.of();
+                })) {
+            await("the missing log is reported", () -> !failures.isEmpty());
+            walnut.append("errors", record("a"));
+            awaitProcessed("errors");
+        }
+        assertThat(failures).anySatisfy(failure -> assertThat(failure).hasCause(missing));
     }
 
     @Test
