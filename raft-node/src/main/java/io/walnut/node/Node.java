@@ -20,6 +20,7 @@ import io.walnut.node.rpc.RpcServer;
 import io.walnut.node.rpc.admin.AdminServices;
 import io.walnut.node.security.Guard;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.node.task.CriticalSection;
 import io.walnut.text.SystemErrors;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -93,19 +94,19 @@ public final class Node implements AutoCloseable {
         requireFree(config, "client.port", config.ports().client());
         requireFree(config, "peer.port", config.ports().peer());
         requireFree(config, "http.port", config.ports().http());
-        return open(config, member, false, onFailure);
+        return CriticalSection.call(() -> open(config, member, false, onFailure));
     }
 
     /** Starts a node without any port, and returns its client as soon as it leads. Closing the client closes the node. */
     static Walnut embed(NodeConfig config, Walnut.Builder client) throws StartException {
-        Node node = open(
+        Node node = CriticalSection.call(() -> open(
                 config,
                 UnaryOperator.identity(),
                 true,
                 cause -> LOG.error(
                         "data={}: the embedded logs have failed; close them and open them again",
                         config.dataDir(),
-                        cause));
+                        cause)));
         try {
             EmbeddedWalnut.awaitReady(node::health, config.dataDir());
             return node.rpc.inProcessClient(client, node::close);
@@ -277,13 +278,16 @@ public final class Node implements AutoCloseable {
             return;
         }
         LOG.info("node={}: stopping", config.nodeId());
-        rpc.serving(false);
-        if (!logs.batcher().drain(DRAIN)) {
-            LOG.warn("node={}: some appends were not answered before the node stopped", config.nodeId());
+        try {
+            rpc.serving(false);
+            if (!logs.batcher().drain(DRAIN)) {
+                LOG.warn("node={}: some appends were not answered before the node stopped", config.nodeId());
+            }
+            group.transferLeadership(TRANSFER);
+            rpc.stop(CALLS);
+        } finally {
+            close();
         }
-        group.transferLeadership(TRANSFER);
-        rpc.stop(CALLS);
-        closeAll(opened);
         LOG.info("node={}: stopped", config.nodeId());
     }
 
@@ -291,11 +295,7 @@ public final class Node implements AutoCloseable {
     public synchronized void close() {
         stopping.set(true);
         // A service may close its embedded logs in an interrupted thread, and the files must be closed all the same.
-        boolean interrupted = Thread.interrupted();
-        closeAll(opened);
-        if (interrupted) {
-            Thread.currentThread().interrupt();
-        }
+        CriticalSection.run(() -> closeAll(opened));
     }
 
     private static void closeAll(Deque<AutoCloseable> opened) {
@@ -303,7 +303,7 @@ public final class Node implements AutoCloseable {
             AutoCloseable part = opened.pop();
             try {
                 part.close();
-            } catch (Exception e) {
+            } catch (Exception | Error e) {
                 LOG.warn("cannot close {}", part.getClass().getSimpleName(), e);
             }
         }

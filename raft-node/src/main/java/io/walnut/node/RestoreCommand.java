@@ -9,6 +9,7 @@ import io.walnut.node.backup.RestorePoint;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.node.task.CriticalSection;
 import io.walnut.text.Printable;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -98,7 +99,7 @@ final class RestoreCommand implements Callable<Integer> {
         Path raft = DataDirectory.raftIn(scratch);
         long index = restore.into(Node.options(first, raft), scratch);
         OwnerOnly.restrictTree(raft);
-        GracefulStop.uninterruptibly(() -> {
+        CriticalSection.run(() -> {
             cluster.writeFiles(first);
             Files.move(raft, data.raft(), StandardCopyOption.ATOMIC_MOVE);
             DurableFiles.syncDirectory(directory);

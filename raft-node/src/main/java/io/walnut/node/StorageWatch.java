@@ -5,14 +5,13 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerNote;
 import io.walnut.node.rpc.GroupLogs;
+import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,21 +49,7 @@ final class StorageWatch implements AutoCloseable {
         this.nodeId = config.nodeId();
         this.timer = Executors.newSingleThreadScheduledExecutor(
                 Thread.ofPlatform().daemon().name("storage-watch").factory());
-        every(EVERY, this::decide);
-    }
-
-    private void every(Duration period, Runnable task) {
-        Future<?> _ = timer.scheduleWithFixedDelay(
-                () -> {
-                    try {
-                        task.run();
-                    } catch (RuntimeException e) {
-                        LOG.warn("cannot check for full disks; retrying", e);
-                    }
-                },
-                period.toMillis(),
-                period.toMillis(),
-                TimeUnit.MILLISECONDS);
+        new PeriodicTask("check for full disks", this::decide).schedule(timer, EVERY, EVERY);
     }
 
     private void decide() {

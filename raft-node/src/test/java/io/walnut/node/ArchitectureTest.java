@@ -113,6 +113,14 @@ class ArchitectureTest {
             .orShould()
             .callMethod(SnapshotStore.class, "readLatest");
 
+    /** An executor stops repeating a task that has thrown an exception, and does not report it. */
+    @ArchTest
+    static final ArchRule onlyPeriodicTasksAreRepeated = noClasses()
+            .that()
+            .resideOutsideOfPackage("io.walnut.node.task")
+            .should()
+            .accessTargetWhere(target(nameMatching("scheduleWithFixedDelay|scheduleAtFixedRate")));
+
     @ArchTest
     static final ArchRule theSeamKnowsNothingOfUs = noClasses()
             .that()
@@ -131,6 +139,7 @@ class ArchitectureTest {
             .resideInAnyPackage(
                     "io.walnut.node.append..",
                     "io.walnut.node.metrics..",
+                    "io.walnut.node.task..",
                     "io.walnut.wal.logs..",
                     "com.codahale.metrics..",
                     "java..",

@@ -1,6 +1,7 @@
 package io.walnut.chaos.cli;
 
 import io.walnut.chaos.run.ChaosRun;
+import io.walnut.node.task.PeriodicTask;
 import java.io.Console;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -36,7 +37,8 @@ final class RunProgress implements AutoCloseable {
                         .build()
                 : null;
         long millis = (bar == null ? LINE_EVERY : BAR_EVERY).toMillis();
-        var _ = ticker.scheduleAtFixedRate(this::show, millis, millis, TimeUnit.MILLISECONDS);
+        var _ = ticker.scheduleAtFixedRate(
+                new PeriodicTask("show the progress", this::show), millis, millis, TimeUnit.MILLISECONDS);
     }
 
     @SuppressWarnings("SystemConsoleNull") // it can be null if there is no terminal

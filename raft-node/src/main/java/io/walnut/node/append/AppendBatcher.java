@@ -4,6 +4,7 @@ import io.walnut.node.append.AppendRefusedException.Reason;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
+import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command.AppendItem;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -50,6 +51,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private final NodeMetrics metrics;
     private final ExecutorService sender;
     private final ScheduledExecutorService timer;
+    private final PeriodicTask sweep = new PeriodicTask("enforce the deadlines of appends", this::expire);
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition idle = lock.newCondition();
@@ -175,7 +177,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
     private void sweepLater() {
         if (!sweepDue && !timer.isShutdown()) {
             sweepDue = true;
-            ScheduledFuture<?> _ = timer.schedule(this::expire, SWEEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+            ScheduledFuture<?> _ = timer.schedule(sweep, SWEEP_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
         }
     }
 
@@ -301,11 +303,11 @@ public final class AppendBatcher<R> implements AutoCloseable {
 
     /** Fails appends whose deadline has passed. An entry in flight still counts against the limits until it ends. */
     private void expire() {
-        long now = nanoClock.getAsLong();
         List<Runnable> answers = new ArrayList<>();
         List<PendingAppend<R>> admitted = new ArrayList<>();
         lock.lock();
         try {
+            long now = nanoClock.getAsLong();
             for (Iterator<PendingAppend<R>> each = waiting.iterator(); each.hasNext(); ) {
                 PendingAppend<R> pending = each.next();
                 if (pending.expired(now)) {
@@ -339,13 +341,16 @@ public final class AppendBatcher<R> implements AutoCloseable {
                     }
                 }
             }
-            sweepDue = false;
-            if (!isIdle()) {
-                sweepLater();
-            }
             signalIfIdle();
         } finally {
-            lock.unlock();
+            try { // also after a failure, or deadlines would never be enforced again
+                sweepDue = false;
+                if (!isIdle()) {
+                    sweepLater();
+                }
+            } finally {
+                lock.unlock();
+            }
         }
         answers.forEach(Runnable::run);
         admitted.forEach(pending -> pending.admitted.run());

@@ -2,6 +2,7 @@ package io.walnut.node.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.walnut.node.task.CriticalSection;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -74,12 +75,12 @@ final class ArchiveLock implements AutoCloseable {
     private Instant write() throws IOException {
         Instant now = clock.instant();
         byte[] millis = Long.toString(now.toEpochMilli()).getBytes(UTF_8);
-        GracefulStop.uninterruptibly(() -> location.put(FOLDER, name, millis));
+        CriticalSection.run(() -> location.put(FOLDER, name, millis));
         return now;
     }
 
     @Override
     public void close() throws IOException {
-        GracefulStop.uninterruptibly(() -> location.delete(FOLDER, name));
+        CriticalSection.run(() -> location.delete(FOLDER, name));
     }
 }

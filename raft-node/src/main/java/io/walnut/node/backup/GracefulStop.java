@@ -1,15 +1,11 @@
 package io.walnut.node.backup;
 
-import com.google.common.base.Throwables;
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.cli.ExitCode;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
 
 /**
  * Lets a command clean up when the process gets SIGTERM or SIGINT. A shutdown hook interrupts the command's thread, and delays the exit
@@ -23,12 +19,6 @@ public final class GracefulStop {
     @FunctionalInterface
     public interface Body {
         int run() throws IOException, InterruptedException;
-    }
-
-    /** Work that must not be left half done. */
-    @FunctionalInterface
-    public interface CriticalSection {
-        void run() throws IOException;
     }
 
     private final Thread command = Thread.currentThread();
@@ -74,25 +64,5 @@ public final class GracefulStop {
     private void print(String message) {
         err.println("walnut: " + message);
         err.flush();
-    }
-
-    /**
-     * Completes the work even if the calling thread is interrupted, and keeps its interrupt status. The work runs in another thread,
-     * because an interrupt closes file channels and cancels HTTP requests.
-     */
-    public static void uninterruptibly(CriticalSection work) throws IOException {
-        FutureTask<Boolean> task = new FutureTask<>(() -> {
-            work.run();
-            return true;
-        });
-        Thread.startVirtualThread(task);
-        try {
-            var _ = Uninterruptibles.getUninterruptibly(task);
-        } catch (ExecutionException e) {
-            Throwable cause = Objects.requireNonNull(e.getCause());
-            Throwables.throwIfInstanceOf(cause, IOException.class);
-            Throwables.throwIfUnchecked(cause);
-            throw new IOException(e);
-        }
     }
 }

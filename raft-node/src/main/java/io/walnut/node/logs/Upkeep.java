@@ -1,5 +1,6 @@
 package io.walnut.node.logs;
 
+import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
@@ -14,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -82,8 +82,7 @@ public final class Upkeep implements AutoCloseable {
     }
 
     private void repeat(ScheduledExecutorService thread, Runnable round) {
-        Future<?> _ = thread.scheduleWithFixedDelay(
-                () -> asLeader(round), EVERY.toMillis(), EVERY.toMillis(), TimeUnit.MILLISECONDS);
+        new PeriodicTask("apply the settings of the logs", () -> asLeader(round)).schedule(thread, EVERY, EVERY);
     }
 
     private void asLeader(Runnable work) {
@@ -93,7 +92,7 @@ public final class Upkeep implements AutoCloseable {
             }
         } catch (CompletionException e) { // the leader has changed, or no majority answers
             LOG.debug("the settings of the logs are applied later: {}", String.valueOf(e.getCause()));
-        } catch (RuntimeException | OutOfMemoryError e) { // one that is not caught would end the timer
+        } catch (RuntimeException | OutOfMemoryError e) { // the other logs must still get their turn
             if (!compaction.isShutdown()) {
                 LOG.warn("cannot apply the settings of the logs; trying again: {}", e.toString());
             }

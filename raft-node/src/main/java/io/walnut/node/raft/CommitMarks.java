@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
@@ -53,7 +54,10 @@ final class CommitMarks {
 
     private void markLater(Duration delay, int attempt) {
         try {
-            var _ = timer.schedule(() -> mark(attempt), delay.toMillis(), TimeUnit.MILLISECONDS);
+            var _ = timer.schedule(
+                    new PeriodicTask("record the commit index", () -> mark(attempt)),
+                    delay.toMillis(),
+                    TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
             // The member is stopping. The next leader writes a mark.
         }

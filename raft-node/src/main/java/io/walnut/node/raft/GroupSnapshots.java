@@ -96,7 +96,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     void sweep() {
         try {
             store.sweep(division.getInfo().getLastAppliedIndex());
-        } catch (IOException | RuntimeException e) { // an exception would end the timer's task
+        } catch (IOException | RuntimeException e) {
             LOG.debug("node={} cannot delete files of snapshots; retrying", division.getId(), e);
         }
     }

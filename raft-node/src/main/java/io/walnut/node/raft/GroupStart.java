@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import com.google.common.base.Throwables;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.health.DiskRoom;
 import io.walnut.node.raft.health.Watchdog;
@@ -19,6 +20,7 @@ import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.VoteGuard;
+import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
 import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
@@ -112,7 +114,7 @@ final class GroupStart {
                     node::damagedPlaces,
                     node::transferLeadership);
             if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
-                repeat(timer, Duration.ZERO, () -> SECOND, members::look);
+                repeat(timer, Duration.ZERO, () -> SECOND, new PeriodicTask("check the membership", members::look));
             }
 
             stateMachine.keeper.start(
@@ -123,26 +125,32 @@ final class GroupStart {
                             options.wal().segmentBytes(),
                             members::historyInLog),
                     directory);
-            every(timer, SECOND, () -> {
+            every(timer, SECOND, "check whether a snapshot is due", () -> {
                 node.snapshots().sweep();
                 node.snapshotTimer().check();
             });
-            every(timer, SECOND, node::checkAlive);
-            every(timer, AccessSurvey.EVERY, () -> AccessSurvey.ask(division, options.guard()));
-            every(timer, SECOND, stateMachine::measureWal);
+            every(timer, SECOND, "check that the member is alive", node::checkAlive);
+            every(
+                    timer,
+                    AccessSurvey.EVERY,
+                    "compare the access files",
+                    () -> AccessSurvey.ask(division, options.guard()));
+            every(timer, SECOND, "measure the WAL", stateMachine::measureWal);
 
-            lessOftenWhenIdle(timer, DiskRoom.LOOK_EVERY, node.watch(), room::look);
-            lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), () -> {
+            lessOftenWhenIdle(timer, DiskRoom.LOOK_EVERY, node.watch(), "check the free disk space", room::look);
+            lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), "check the members and alarms", () -> {
                 node.watch().look();
                 alarms.look(node);
             });
 
-            every(timer, SECOND, () -> standAgainAfterVoteFailure(division));
+            every(timer, SECOND, "stand for election again", () -> standAgainAfterVoteFailure(division));
             return node;
-        } catch (IOException | RuntimeException e) {
-            timer.shutdownNow();
+        } catch (IOException | RuntimeException | Error e) {
             watchdog.disarm();
+            stateMachine.keeper.stop();
+            timer.shutdownNow();
             closeAfterFailure(server, e);
+            Throwables.throwIfInstanceOf(e, Error.class);
             throw rootCause(e);
         }
     }
@@ -179,13 +187,13 @@ final class GroupStart {
                 members.roster());
     }
 
-    private static void every(ScheduledThreadPoolExecutor timer, Duration period, Runnable task) {
-        repeat(timer, period, () -> period, task);
+    private static void every(ScheduledThreadPoolExecutor timer, Duration period, String action, Runnable task) {
+        repeat(timer, period, () -> period, new PeriodicTask(action, task));
     }
 
     private static void lessOftenWhenIdle(
-            ScheduledThreadPoolExecutor timer, Duration period, MemberWatch watch, Runnable task) {
-        repeat(timer, period, () -> watch.isIdle() ? WHEN_IDLE : period, task);
+            ScheduledThreadPoolExecutor timer, Duration period, MemberWatch watch, String action, Runnable task) {
+        repeat(timer, period, () -> watch.isIdle() ? WHEN_IDLE : period, new PeriodicTask(action, task));
     }
 
     /**
@@ -193,7 +201,7 @@ final class GroupStart {
      * three threads for each run, which is much of what an idle node does.
      */
     private static void repeat(
-            ScheduledThreadPoolExecutor timer, Duration first, Supplier<Duration> pause, Runnable task) {
+            ScheduledThreadPoolExecutor timer, Duration first, Supplier<Duration> pause, PeriodicTask task) {
         timer.setCorePoolSize(timer.getCorePoolSize() + 1);
         timer.execute(() -> {
             try {
@@ -212,7 +220,7 @@ final class GroupStart {
             if (division.getRaftLog() instanceof WalRaftLog log && log.takeVoteFailure()) {
                 ElectionPause.standAgain(division);
             }
-        } catch (IOException | RuntimeException e) { // an exception would end the timer's task
+        } catch (IOException e) {
             LOG.warn("node={} cannot stand for election again", division.getId(), e);
         }
     }
@@ -228,7 +236,7 @@ final class GroupStart {
                         .toList());
     }
 
-    private static IOException rootCause(Exception e) {
+    private static IOException rootCause(Throwable e) {
         for (Throwable cause = e; cause != null; cause = cause.getCause()) {
             if (cause instanceof StartRefusedException || cause instanceof WalException) {
                 return (IOException) cause;
@@ -237,7 +245,7 @@ final class GroupStart {
         return e instanceof IOException io ? io : new IOException("cannot start the group: " + e.getMessage(), e);
     }
 
-    private static void closeAfterFailure(RaftServer server, Exception failure) {
+    private static void closeAfterFailure(RaftServer server, Throwable failure) {
         try {
             server.close();
         } catch (IOException | RuntimeException e) {

@@ -1,5 +1,6 @@
 package io.walnut.node.rpc;
 
+import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -49,12 +50,17 @@ final class TailWaiters implements AutoCloseable {
     }
 
     private void run() {
+        PeriodicTask wake = new PeriodicTask("wake the readers that wait for records", this::wakeDue);
         while (!closed) {
             LockSupport.parkNanos(this, lookEveryNanos);
-            for (Waiter waiter : waiters) {
-                if (waiter.due().getAsBoolean()) {
-                    LockSupport.unpark(waiter.thread());
-                }
+            wake.run();
+        }
+    }
+
+    private void wakeDue() {
+        for (Waiter waiter : waiters) {
+            if (waiter.due().getAsBoolean()) {
+                LockSupport.unpark(waiter.thread());
             }
         }
     }

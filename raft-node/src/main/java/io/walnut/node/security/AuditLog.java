@@ -192,7 +192,7 @@ public final class AuditLog implements AutoCloseable {
                     write(Path.of(file + ".excess"), more, failing);
                 }
                 failing = false;
-            } catch (IOException e) {
+            } catch (IOException | RuntimeException | Error e) {
                 dropped.inc(unwritten);
                 if (!failing) {
                     LOG.error("node={}: cannot write the audit log {}: {}", nodeId, file, e.toString());

@@ -5,6 +5,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.task.PeriodicTask;
 import java.io.IOException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -18,7 +19,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -112,7 +112,8 @@ public final class Guard implements AutoCloseable {
         metrics.gauge(
                 "walnut_access_file_differs", () -> guard.copies.difference().isPresent() ? 1 : 0);
         if (certificates != null) {
-            var _ = guard.timer.scheduleWithFixedDelay(guard::look, 0, LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS);
+            new PeriodicTask("check certificates and rights", guard::look)
+                    .schedule(guard.timer, Duration.ZERO, LOOK_EVERY);
         }
         if (certificates != null && rules == null) {
             LOG.info("node={}: access.file is not set, so every client of the CA may do everything here", id);

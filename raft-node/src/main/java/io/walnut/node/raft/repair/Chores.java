@@ -135,7 +135,7 @@ final class Chores {
             }
         } catch (WalTrimmedException | WalRangeException | WalClosedException | NoSuchFileException e) {
             LOG.debug("the files have changed meanwhile", e);
-        } catch (IOException | RuntimeException | OutOfMemoryError | InternalError e) {
+        } catch (IOException | RuntimeException | Error e) {
             if (!stopped.isDone()) {
                 failure = "cannot " + what + ": " + Objects.requireNonNullElse(e.getMessage(), e.toString());
                 warnings.warn("node=" + store.division().getId() + " " + failure + "; it tries again later");

@@ -1,7 +1,9 @@
 package io.walnut.node.raft.vote;
 
+import io.walnut.node.task.PeriodicTask;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -130,7 +132,8 @@ public final class PromiseKeeper {
         }
         candidacy.enforce(elections);
         member = new Member(log, elections);
-        Future<?> _ = timer.scheduleWithFixedDelay(this::check, INTERVAL_MS, INTERVAL_MS, TimeUnit.MILLISECONDS);
+        Duration interval = Duration.ofMillis(INTERVAL_MS);
+        new PeriodicTask("record the acknowledged entries", this::check).schedule(timer, interval, interval);
     }
 
     /** Durably takes the vote from a member that has not been opened yet, until it has caught up with a leader. */

@@ -61,7 +61,11 @@ public final class Loop implements Executor, AutoCloseable {
 
     public void after(Duration delay, Runnable task) {
         try {
-            var _ = events.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+            var _ = events.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS).addListener(ended -> {
+                if (!ended.isSuccess() && !ended.isCancelled()) {
+                    LOG.error("a timer of the peer transport failed", ended.cause());
+                }
+            });
         } catch (RejectedExecutionException e) {
             LOG.debug("a timer was set after the end of its thread", e);
         }

@@ -1,0 +1,5 @@
+/** Runs work that must survive exceptions or interrupts. Depends on no other package of the node. */
+@NullMarked
+package io.walnut.node.task;
+
+import org.jspecify.annotations.NullMarked;
