@@ -1,7 +1,5 @@
 package io.walnut.node;
 
-import java.nio.file.NoSuchFileException;
-import java.util.ArrayList;
 import static io.walnut.node.LogContractTest.record;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,8 +8,10 @@ import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
 import io.walnut.wal.io.FaultyStorage;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -75,6 +77,25 @@ class BrokenObserverTest {
         assertThatThrownBy(() -> future.get(DEADLINE.toSeconds(), TimeUnit.SECONDS))
                 .hasStackTraceContaining("a broken observer");
         assertThatThrownBy(() -> wal.append(Logs.batch("b"))).isInstanceOf(WalPoisonedException.class);
+        assertThatThrownBy(wal::close).isInstanceOf(WalPoisonedException.class);
+    }
+
+    @Test
+    void anObserverThatFailsAtThePoisonDoesNotHideItsCause() throws Exception {
+        FaultyStorage storage = new FaultyStorage();
+        Wal wal = Wal.open(storage, Logs.inline().withObserver(new WalObserver() {
+            @Override
+            public void poisoned(WalException cause) {
+                throw new NoClassDefFoundError("a broken observer");
+            }
+        }));
+        wal.append(Logs.batch("a"));
+        storage.refuse((_, _, _) -> {
+            throw new IOException("a broken disk");
+        });
+        assertThatThrownBy(() -> wal.append(Logs.batch("b")))
+                .isInstanceOf(WalPoisonedException.class)
+                .hasStackTraceContaining("a broken disk");
         assertThatThrownBy(wal::close).isInstanceOf(WalPoisonedException.class);
     }
 }

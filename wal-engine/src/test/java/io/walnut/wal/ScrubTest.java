@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -96,6 +97,35 @@ class ScrubTest {
             Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
         }
         assertThat(findings).isNotEmpty();
+    }
+
+    @Test
+    void aListenerThatThrowsAnErrorDoesNotEndTheScrub() throws Exception {
+        Map<String, byte[]> files = sealed().contents();
+        Objects.requireNonNull(files.get(SEALED))[8200] ^= 1;
+        try (Wal wal = Wal.open(FaultyStorage.of(files), Logs.inline());
+                Scrub scrub = wal.scrub(QUICK, _ -> {
+                    throw new NoClassDefFoundError("planted");
+                })) {
+            Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+            assertThat(scrub.coverage().findings()).isPositive();
+        }
+    }
+
+    @Test
+    void aPassThatFailsDoesNotEndTheScrub() throws Exception {
+        AtomicBoolean planted = new AtomicBoolean();
+        WalOptions options = Logs.inline().withNanoClock(() -> {
+            if (Thread.currentThread().getName().equals("wal-scrub") && planted.compareAndSet(false, true)) {
+                throw new IllegalStateException("planted");
+            }
+            return System.nanoTime();
+        });
+        try (Wal wal = Wal.open(FaultyStorage.of(sealed().contents()), options);
+                Scrub scrub = wal.scrub(QUICK, _ -> {})) {
+            Logs.await("a pass is done", () -> scrub.coverage().passes() > 0);
+        }
+        assertThat(planted).isTrue();
     }
 
     @Test

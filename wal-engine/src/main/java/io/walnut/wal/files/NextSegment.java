@@ -185,7 +185,7 @@ public final class NextSegment {
             file.sync();
             state.storage.syncDirectory();
             return file;
-        } catch (IOException | RuntimeException | OutOfMemoryError e) {
+        } catch (IOException | RuntimeException | Error e) {
             try (file) {
                 state.storage.delete(name);
             } catch (IOException suppressed) {

@@ -61,14 +61,14 @@ public final class SmallFiles {
                 }
                 file.sync();
             }
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException | Error e) {
             deleteIfThere(storage, name, e);
             throw e;
         }
     }
 
     /** Deletes what a failed attempt has written, which a full disk needs back. */
-    public static void deleteIfThere(Storage storage, String name, Exception reason) {
+    public static void deleteIfThere(Storage storage, String name, Throwable reason) {
         try {
             if (storage.exists(name)) {
                 storage.delete(name);

@@ -19,6 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Scrubber {
     private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
+    private static final long PAUSE_AFTER_FAILURE_NANOS = 1_000_000_000;
     private static final long MOST_NANOS_AT_ONCE = 100_000_000;
 
     private final EngineState state;
@@ -81,13 +82,22 @@ public final class Scrubber {
         try {
             while (!closed) {
                 long start = System.nanoTime();
-                pass();
+                attemptPass();
                 sleepUntil(start + TimeUnit.NANOSECONDS.convert(pace.interval()));
             }
         } catch (CancellationException e) {
             LOG.debug("the scrub of {} ends", state.storage.describe());
+        }
+    }
+
+    private void attemptPass() {
+        try {
+            pass();
+        } catch (CancellationException e) {
+            throw e;
         } catch (RuntimeException | Error e) {
-            LOG.error("the scrub of {} ends", state.storage.describe(), e);
+            LOG.error("a scrub of {} failed; the next pass will try again", state.storage.describe(), e);
+            sleepUntil(System.nanoTime() + PAUSE_AFTER_FAILURE_NANOS);
         }
     }
 
@@ -136,7 +146,7 @@ public final class Scrubber {
     private static void told(Runnable news) {
         try {
             news.run();
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | Error e) {
             LOG.error("a scrub listener failed; the scrub goes on", e);
         }
     }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import org.slf4j.LoggerFactory;
 
 /**
  * What the parts of an open log share: one lock, and the owners of the state that it guards.
@@ -97,7 +98,11 @@ public final class EngineState {
         work.signalAll();
         appenders.wakeAll();
         if (first) {
-            options.observer().poisoned(error);
+            try {
+                options.observer().poisoned(error);
+            } catch (RuntimeException | Error e) { // the caller must still fail the appends that wait
+                LoggerFactory.getLogger(EngineState.class).error("the observer of a poisoned log failed", e);
+            }
         }
     }
 

@@ -172,7 +172,7 @@ final class ImageFiles {
         String what = "save an image of the named logs in " + storage.describe() + "; the existing images are kept: ";
         try {
             return replaceOldest(applier, commands);
-        } catch (WalException e) {
+        } catch (WalException | RuntimeException | Error e) {
             deleteTemporary(e);
             throw e;
         } catch (StorageFullException e) {
@@ -185,7 +185,7 @@ final class ImageFiles {
     }
 
     /** Deletes the partial file of a failed attempt, so that it does not take up space on a full disk. */
-    private void deleteTemporary(IOException reason) {
+    private void deleteTemporary(Throwable reason) {
         try {
             if (storage.exists(TEMPORARY)) {
                 storage.delete(TEMPORARY);

@@ -68,7 +68,7 @@ final class Upkeep {
     private void scheduledRound() {
         try {
             round();
-        } catch (IOException | RuntimeException | OutOfMemoryError e) { // one that is not caught would end the upkeep
+        } catch (IOException | RuntimeException | Error e) { // one that is not caught would end the upkeep
             if (store.isClosed()) {
                 return;
             }

@@ -215,6 +215,10 @@ public final class LogThreads {
             }
         } catch (WalException e) {
             LOG.debug("a sync by time failed: {}", e.getMessage());
+        } catch (RuntimeException | Error e) {
+            // The executor would cancel the timer in silence, and appends would no longer be synced in time.
+            WalException _ = writer.defect(e);
+            state.appenders().tellUnlessWriting();
         } finally {
             state.mutex.unlock();
         }

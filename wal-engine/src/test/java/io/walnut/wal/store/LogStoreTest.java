@@ -41,6 +41,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class LogStoreTest {
     @TempDir
@@ -87,12 +89,13 @@ class LogStoreTest {
         return contents;
     }
 
-    @Test
-    void oneErrorDoesNotEndTheUpkeep() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void oneErrorDoesNotEndTheUpkeep(boolean outOfMemory) throws Exception {
         AtomicBoolean planted = new AtomicBoolean();
         onClock = () -> {
             if (Thread.currentThread().getName().startsWith("log-store-upkeep") && planted.compareAndSet(false, true)) {
-                throw new OutOfMemoryError("planted");
+                throw outOfMemory ? new OutOfMemoryError("planted") : new NoClassDefFoundError("planted");
             }
         };
         options = options.withUpkeepEvery(Duration.ofMillis(10));
