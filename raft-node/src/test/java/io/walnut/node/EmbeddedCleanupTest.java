@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.Walnut;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.RaftOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -18,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
@@ -60,6 +63,27 @@ class EmbeddedCleanupTest {
                 assertThat(Thread.currentThread().isInterrupted()).isTrue();
             }
         });
+        assertNothingIsLeft();
+    }
+
+    /** A node with ports starts in the same way, and has a hook that runs just before Ratis is started. */
+    @Test
+    void anInterruptDuringTheStartOfRatisLeavesNothing(@TempDir Path other) throws Exception {
+        try (Members members = new Members(1)) {
+            NodeConfig config = members.config(1, "test", other);
+            Thread caller = Thread.currentThread();
+            UnaryOperator<RaftOptions> interrupt = options -> {
+                caller.interrupt();
+                return options;
+            };
+            try {
+                Node.start(config, interrupt, _ -> {}).close();
+            } catch (StartException e) {
+                assertThat(e).hasMessageContaining("interrupted");
+            } finally {
+                assertThat(Thread.interrupted()).isTrue();
+            }
+        }
         assertNothingIsLeft();
     }
 
