@@ -33,20 +33,31 @@ import picocli.CommandLine;
 
 /** Three nodes in this process with small segments, whose files a test can damage. */
 final class StorageCluster implements AutoCloseable {
-    final Members members = new Members(3);
-    final Walnut walnut = Walnut.builder()
-            .endpoints(members.endpoints())
-            .deadline(Duration.ofSeconds(60))
-            .build();
+    final Members members;
+    final Walnut walnut;
     private final Path directory;
     private final Map<Integer, Node> running = new HashMap<>();
 
     record Ran(int exitCode, String output) {}
 
     StorageCluster(Path directory) throws Exception {
-        this.directory = directory;
+        this(directory, new Members(3));
         start(1, 2, 3);
         awaitReady();
+    }
+
+    /** Starts no node yet. */
+    StorageCluster(Path directory, Members members) {
+        this.directory = directory;
+        this.members = members;
+        this.walnut = Walnut.builder()
+                .endpoints(members.endpoints())
+                .deadline(Duration.ofSeconds(60))
+                .build();
+    }
+
+    List<Integer> running() {
+        return running.keySet().stream().sorted().toList();
     }
 
     void start(int... nodes) throws Exception {

@@ -117,14 +117,14 @@ final class GroupStart {
                 repeat(timer, Duration.ZERO, () -> SECOND, new PeriodicTask("check the membership", members::look));
             }
 
-            stateMachine.keeper.start(
-                    new MemberStore(
-                            division,
-                            state,
-                            stateMachine.getStateMachineStorage(),
-                            options.wal().segmentBytes(),
-                            members::historyInLog),
-                    directory);
+            stateMachine.keeper.start(new MemberStore(
+                    division,
+                    state,
+                    stateMachine.getStateMachineStorage(),
+                    stateMachine.terms,
+                    directory,
+                    options.wal().segmentBytes(),
+                    members::historyInLog));
             every(timer, SECOND, "check whether a snapshot is due", () -> {
                 node.snapshots().sweep();
                 node.snapshotTimer().check();

@@ -5,6 +5,7 @@ import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.EntryBytes;
+import io.walnut.node.raft.log.TermHistory;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.repair.DamagedStart;
@@ -75,6 +76,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     private final SnapshotStore snapshots;
     private final Damage damage;
     final StorageKeeper keeper;
+    final TermHistory terms;
     private final PromiseKeeper promises;
     private volatile LongConsumer onChange = _ -> {};
     private volatile @Nullable Wal wal;
@@ -99,7 +101,9 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         this.damage = new Damage(groupDirectory.resolve("wal").toString());
         this.promises = new PromiseKeeper(groupDirectory);
         this.keeper = new StorageKeeper(damage);
+        this.terms = new TermHistory(groupDirectory);
         promises.abstainWhile(keeper::whyAbstain);
+        promises.standOnlyIf(keeper::mayLead);
         snapshots.onSuspect(damage::suspect);
     }
 
@@ -126,6 +130,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
                         server.getDivision(groupId).getRaftConf().getCurrentPeers());
         wal = opened;
         try {
+            terms.open(opened.endLsn());
             loadLatest();
             if (damage.isRepairable()) {
                 VoteStore.recover(
@@ -188,6 +193,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
 
     @Override
     public void close() {
+        storeTerms();
         getLifeCycle().checkStateAndClose();
     }
 
@@ -221,8 +227,10 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         return result;
     }
 
+    /** Every term begins with an entry that is not a command, so every change of term passes through here. */
     @Override
     public void notifyTermIndexUpdated(long term, long index) {
+        terms.applied(getLastAppliedTermIndex(), TermIndex.valueOf(term, index));
         updateLastAppliedTermIndex(term, index);
         applied.advance(index);
     }
@@ -263,11 +271,23 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
             return RaftLog.INVALID_LOG_INDEX;
         }
         long begin = System.nanoTime();
+        storeTerms(); // no start applies these entries again
         snapshots.take(at, configuration, state, wal());
         bytesSinceSnapshot.set(0);
         NodeEvents.snapshotTaken(at.getIndex(), System.nanoTime() - begin);
         LOG.info("{}: snapshot at {} took {} ms", getId(), at, (System.nanoTime() - begin) / 1_000_000);
         return at.getIndex();
+    }
+
+    /** A failure must not prevent a snapshot, which may be needed to free space. The storage thread retries and reports it. */
+    private void storeTerms() {
+        try {
+            if (damage.isRepairable()) {
+                terms.store();
+            }
+        } catch (IOException e) {
+            LOG.debug("{}: cannot store the history of terms", getId(), e);
+        }
     }
 
     @Override

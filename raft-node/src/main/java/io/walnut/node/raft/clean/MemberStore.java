@@ -2,13 +2,17 @@ package io.walnut.node.raft.clean;
 
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.StoredEntries;
+import io.walnut.node.raft.log.TermHistory;
 import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.Wal;
 import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -20,6 +24,8 @@ public record MemberStore(
         RaftServer.Division division,
         ReplicatedState state,
         SnapshotStore snapshots,
+        TermHistory terms,
+        Path directory,
         long segmentBytes,
         Supplier<String> history) {
     public WalRaftLog log() {
@@ -45,6 +51,12 @@ public record MemberStore(
     /** Returns the last index of the latest snapshot, or -1. */
     public long snapshotIndex() {
         return snapshots.latest().map(TermIndex::getIndex).orElse(-1L);
+    }
+
+    /** Returns entries that this member knows to be committed, and whose terms limit those of the entries in {@code [from, to)}. */
+    public List<TermIndex> committedAround(long from, long to) {
+        return Stream.concat(terms.around(from, to).stream(), snapshots.latest().stream())
+                .toList();
     }
 
     /** Returns the first entry that a restart or a follower may need. Earlier ones matter only if they hold live batches. */

@@ -55,6 +55,11 @@ public final class CatchingUp {
         followers.remove(follower);
     }
 
+    /** Forgets the followers that need an entry which cannot be read, or its term. Only a newer snapshot helps them. */
+    public void cannotSend(long index) {
+        followers.values().removeIf(follower -> follower.index <= index);
+    }
+
     /** Returns the first entry to keep, or {@link Long#MAX_VALUE} if no follower needs any. */
     long firstKept() {
         long now = nanoTime.getAsLong();

@@ -7,6 +7,7 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -22,6 +23,7 @@ public final class Damage {
 
     private final String where;
     private final AtomicBoolean suspected = new AtomicBoolean();
+    private final AtomicLong suspectedEntry = new AtomicLong(-1);
     private final AtomicLong findings = new AtomicLong();
     private volatile OffsetRanges entries = OffsetRanges.NONE; // changed with this locked
     private volatile boolean repairable;
@@ -103,8 +105,8 @@ public final class Damage {
     }
 
     /**
-     * Whether a snapshot may replace the log of a follower. It may not while that log could have the last copy of an entry that is
-     * missing here. The repair then asks the follower soon.
+     * Whether a snapshot may replace the log of a follower. It may not until the repair has asked that follower for the entries that are
+     * missing here, which it then does soon. A follower of an older version does not keep its {@linkplain DroppedSegments old log}.
      */
     public synchronized boolean allowsSnapshotFor(String follower) {
         boolean allowed = uncheckedLogs.get() == 0 && (places() == 0 || asked.contains(follower));
@@ -117,7 +119,12 @@ public final class Damage {
         asked = findings() == findingsBefore ? members : Set.of();
     }
 
-    /** Returns whether a snapshot has had to wait since the last call. */
+    /** Records that a follower needs an entry which cannot be read. The repair then runs again soon. */
+    public void holdsUpFollower() {
+        awaited.set(true);
+    }
+
+    /** Returns whether a follower has had to wait since the last call. */
     public boolean takeAwaited() {
         return awaited.getAndSet(false);
     }
@@ -126,6 +133,7 @@ public final class Damage {
     void replacedLog() {
         if (repairable) {
             uncheckedLogs.incrementAndGet();
+            listener.run();
         }
     }
 
@@ -134,9 +142,21 @@ public final class Damage {
         return uncheckedLogs;
     }
 
-    /** Asks for a scrub, because a segment is damaged at an unknown place. */
-    public void suspect() {
+    /**
+     * Asks for a scrub, because a copy of a segment was damaged.
+     *
+     * @param entry an entry of that segment, if it is known
+     */
+    public void suspect(OptionalLong entry) {
+        entry.ifPresent(suspectedEntry::set);
         suspected.set(true);
+        listener.run();
+    }
+
+    /** Returns the entry that {@link #suspect} was last given, once. */
+    public OptionalLong takeSuspectedEntry() {
+        long entry = suspectedEntry.getAndSet(-1);
+        return entry < 0 ? OptionalLong.empty() : OptionalLong.of(entry);
     }
 
     /** Returns whether {@link #suspect} was called since the last call. */

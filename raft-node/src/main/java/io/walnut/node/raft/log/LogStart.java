@@ -16,6 +16,7 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
 
 /** Fits the WAL to the latest snapshot when the log is opened or a snapshot is installed, and finds the entries that Ratis needs at the start. */
 final class LogStart {
@@ -32,9 +33,15 @@ final class LogStart {
     /**
      * Shows the entries, and hands configurations and the last metadata entry to {@code consumer}.
      *
+     * @param storedTerm the latest term that this member has seen
      * @return the last durable entry
      */
-    long run(long lastIndexInSnapshot, RaftGroupId groupId, Path groupDirectory, Consumer<LogEntryProto> consumer)
+    long run(
+            long lastIndexInSnapshot,
+            RaftGroupId groupId,
+            Path groupDirectory,
+            long storedTerm,
+            Consumer<LogEntryProto> consumer)
             throws IOException {
         TermIndex snapshot = snapshots.latest().orElse(null);
         snapshots.configuration().ifPresent(consumer);
@@ -46,9 +53,8 @@ final class LogStart {
             // A crash came between the publication of an installed snapshot and its adoption.
             snapshots.adoptInto(wal);
         }
-        if (visible.damage.isRepairable()) {
-            dropUnreadableEnd(lastIndexInSnapshot, groupDirectory);
-        }
+        boolean endsUnreadable =
+                visible.damage.isRepairable() && keepsUnreadableEnd(snapshot, storedTerm, groupDirectory);
         long start = wal.startLsn();
         long end = wal.endLsn();
         if (start > lastIndexInSnapshot + 1) {
@@ -77,6 +83,9 @@ final class LogStart {
                     lastIndexInSnapshot); // it may be the last entry, whose term must be known even after damage
         }
         loadTail(Math.max(first, lastIndexInSnapshot + 1), end, consumer);
+        if (endsUnreadable) {
+            visible.learnTermOfLast(storedTerm);
+        }
         return Math.max(end - 1, lastIndexInSnapshot);
     }
 
@@ -121,17 +130,35 @@ final class LogStart {
         return (visible.damage.isRepairable() ? visible.readableTag(index) : wal.tag(index)) > EntryTag.ACCEPTED_LOSS;
     }
 
-    /** Ratis needs the term of the last entry, and nothing can prove what an entry was if no readable one follows it. */
-    private void dropUnreadableEnd(long lastIndexInSnapshot, Path groupDirectory) throws IOException {
+    /**
+     * Handles unreadable entries at the end of the log. Ratis needs the term of the last entry, and so does a repair. That term lies
+     * between the term of the last readable entry and the stored term, so it is known if the two are equal. Otherwise the entries are
+     * dropped, and the vote with them.
+     *
+     * @return whether the log ends with unreadable entries of the stored term
+     */
+    private boolean keepsUnreadableEnd(@Nullable TermIndex snapshot, long storedTerm, Path groupDirectory)
+            throws IOException {
+        TermIndex readable = snapshot;
         long last = wal.endLsn() - 1;
-        while (last > lastIndexInSnapshot && visible.readableTag(last) == RecentTags.UNKNOWN) {
-            last--;
+        for (; last > (snapshot == null ? RaftLog.INVALID_LOG_INDEX : snapshot.getIndex()); last--) {
+            long tag = visible.readableTag(last);
+            if (tag != RecentTags.UNKNOWN) {
+                readable = EntryTag.termIndex(tag, last);
+                break;
+            }
         }
-        if (last < wal.endLsn() - 1) {
-            PromiseKeeper.forfeitVote(groupDirectory);
-            wal.truncateAfter(last);
-            visible.damage.narrow(last + 1, Long.MAX_VALUE, OffsetRanges.NONE);
+        if (last == wal.endLsn() - 1) {
+            return false;
         }
+        // A member without a vote may have lost its stored term, or the knowledge of where its log ended.
+        if (readable != null && readable.getTerm() == storedTerm && !PromiseKeeper.hasForfeited(groupDirectory)) {
+            return true;
+        }
+        PromiseKeeper.forfeitVote(groupDirectory);
+        wal.truncateAfter(last);
+        visible.damage.narrow(last + 1, Long.MAX_VALUE, OffsetRanges.NONE);
+        return false;
     }
 
     /** The term of the entry before the first visible one must be known. */

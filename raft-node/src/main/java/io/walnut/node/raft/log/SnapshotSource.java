@@ -24,7 +24,7 @@ public interface SnapshotSource {
 
     /**
      * Replaces the whole log with the segments that came with the latest snapshot. Nothing old is deleted before the snapshot
-     * is durable. On return, the log durably ends with the snapshot's last entry.
+     * is durable, and the old segments are kept as {@link DroppedSegments}. On return, the log durably ends with the snapshot's last entry.
      */
     void adoptInto(Wal wal) throws IOException;
 

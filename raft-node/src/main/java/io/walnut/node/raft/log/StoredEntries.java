@@ -1,12 +1,8 @@
 package io.walnut.node.raft.log;
 
 import io.walnut.wal.Wal;
-import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
-import io.walnut.wal.WalGapException;
-import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.WalTrimmedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -16,17 +12,18 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.util.AutoCloseableLock;
-import org.jspecify.annotations.Nullable;
 
 /** The entries as the WAL has them, including those that Ratis no longer sees. For repairs and cleaning. Thread-safe. */
 public final class StoredEntries {
     private final WalRaftLog log;
     private final Wal wal;
     private final RaftLogSeam.DivisionLock division;
+    private final DroppedSegments dropped;
 
     volatile Consumer<LogEntryProto> onConfiguration = _ -> {};
 
-    StoredEntries(WalRaftLog log, Wal wal, RaftLogSeam.DivisionLock division) {
+    StoredEntries(WalRaftLog log, Wal wal, RaftLogSeam.DivisionLock division, DroppedSegments dropped) {
+        this.dropped = dropped;
         this.log = log;
         this.wal = wal;
         this.division = division;
@@ -48,15 +45,6 @@ public final class StoredEntries {
     /** What was read between two calls belongs to one log if both return the same even number. */
     public long shrinks() {
         return log.flushed.shrinks.get();
-    }
-
-    /** Returns the record of an entry, or null if it is damaged or not in the log. Reports no damage. */
-    public @Nullable WalRecord find(long index) throws WalException {
-        try {
-            return wal.read(index);
-        } catch (WalCorruptException | WalGapException | WalTrimmedException | WalRangeException e) {
-            return null;
-        }
     }
 
     /** Returns some entries from {@code index} on, at growing distances, and the last one. Unreadable ones are left out. */
@@ -111,11 +99,13 @@ public final class StoredEntries {
         });
     }
 
+    /** Runs a truncation at a damaged entry. The entries after it may be committed, and their last good copies. */
     void withoutVote(long index, FlushIndex.WalChange truncation) {
         if (index <= log.getLastCommittedIndex()) {
             throw new IllegalStateException("entry " + index + " is committed and waits for its repair");
         }
         try {
+            dropped.keep(wal, index);
             log.promisedEntries().withoutVote(truncation);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot drop the damaged entry " + index, e);

@@ -130,6 +130,12 @@ final class VisibleEntries {
         return tag;
     }
 
+    /** Sets the term of the last entry, for which {@link #learnTag} has found none. */
+    void learnTermOfLast(long term) {
+        tags.truncate(bounds.last);
+        tags.put(bounds.last, EntryTag.of(term, LogEntryProto.LogEntryBodyCase.LOGENTRYBODY_NOT_SET));
+    }
+
     /** Sets the index from which {@link #learnTag} will be called. */
     void learnFrom(long index) {
         tags.reset(index);

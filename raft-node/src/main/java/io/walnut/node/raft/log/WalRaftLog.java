@@ -92,7 +92,11 @@ public final class WalRaftLog extends ReadableLog {
                 () -> isOpened() ? getLastCommittedIndex() : INVALID_LOG_INDEX,
                 division.currentTerm());
         this.trimmer = new Trimmer(getName(), wal, snapshots, this::fail);
-        this.stored = new StoredEntries(this, wal, division.lock());
+        this.stored = new StoredEntries(
+                this,
+                wal,
+                division.lock(),
+                new DroppedSegments(storage.getStorageDir().getRoot().toPath()));
         this.catchingUp = new CatchingUp(System::nanoTime);
     }
 
@@ -122,7 +126,12 @@ public final class WalRaftLog extends ReadableLog {
     @Override
     protected void openImpl(long lastIndexInSnapshot, Consumer<LogEntryProto> consumer) throws IOException {
         Path group = storage.getStorageDir().getRoot().toPath();
-        flushed.start(start.run(lastIndexInSnapshot, division.memberId().getGroupId(), group, consumer));
+        flushed.start(start.run(
+                lastIndexInSnapshot,
+                division.memberId().getGroupId(),
+                group,
+                votes.load().getTerm(),
+                consumer));
         flushed.followWal(this::fail);
         stored.onConfiguration = consumer;
         LOG.info(

@@ -4,13 +4,16 @@ import io.walnut.node.door.Warnings;
 import io.walnut.node.raft.clean.Cleaner;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.log.DroppedSegments;
+import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -60,9 +63,12 @@ final class Chores {
 
     private final AtomicLong asked = new AtomicLong();
     private volatile long answered;
+    /** Whether any member answered during the last attempt to repair. */
+    private volatile boolean reachedOthers;
 
     private final Damage damage;
     private final SnapshotFiles files;
+    private final DroppedSegments dropped;
     private final Warnings warnings = new Warnings(Chores.class);
     private final long started = System.nanoTime();
     private @Nullable ScrubPass pass;
@@ -84,12 +90,13 @@ final class Chores {
         void run() throws IOException;
     }
 
-    Chores(MemberStore store, Path group) {
+    Chores(MemberStore store) {
         this.store = store;
         this.damage = store.damage();
         this.others = new OtherMembers(store, stopped);
         this.startsAlone = !damage.isRepairable();
-        this.files = new SnapshotFiles(group);
+        this.files = new SnapshotFiles(store.directory());
+        this.dropped = new DroppedSegments(store.directory());
         this.cleaner = new Cleaner(store, bytes -> pace(bytes, CLEAN_RATE));
         this.thread = Thread.ofPlatform()
                 .daemon()
@@ -110,12 +117,19 @@ final class Chores {
         return answered != asked.get();
     }
 
+    /** Whether other members have been asked for all damaged entries, and could not supply them. Thread-safe. */
+    boolean hasAskedInVain() {
+        return reachedOthers && tried == damage.findings();
+    }
+
     private void loop() {
         while (!stopped.isDone()) {
             long request = asked.get();
             attempt("check its log", this::checkGaps);
+            attempt("store its history of terms", this::storeTerms);
             attempt("scrub its log", this::scrub);
             attempt("repair its log", this::repair);
+            attempt("delete dropped segments", this::deleteDropped);
             attempt("clean its log", this::clean);
             attempt("take a snapshot", this::noteMembers);
             attempt("renew its snapshot", this::keepSnapshots);
@@ -155,7 +169,33 @@ final class Chores {
         }
     }
 
+    private void storeTerms() throws IOException {
+        if (damage.isRepairable()) {
+            store.terms().store();
+        }
+    }
+
+    /** Deletes the dropped segments whose entries the log has again, or no longer needs. */
+    private void deleteDropped() throws IOException {
+        // The order matters. A file is listed only after its snapshot has become the latest, and that snapshot counts
+        // as
+        // unchecked before it is applied.
+        List<DroppedSegments.Kept> files = dropped.list();
+        long applied = store.applied();
+        if (applied < store.snapshotIndex() || damage.uncheckedLogs().get() > 0) {
+            return;
+        }
+        for (DroppedSegments.Kept file : files) {
+            LsnRange entries = file.entries();
+            if (entries.to() <= applied + 1 && damage.firstFrom(entries.from()) >= entries.to()) {
+                Files.deleteIfExists(file.path());
+            }
+        }
+    }
+
     private void scrub() throws IOException {
+        // A follower waits for this segment, and a whole pass may take hours.
+        damage.takeSuspectedEntry().ifPresent(index -> ScrubPass.verifySegmentOf(store, index));
         boolean wanted = scrubAsked.getAndSet(false) || (!urgent && now() >= suspicionAt && damage.takeSuspicion());
         if (wanted || (pass == null && now() >= scrubAt)) {
             scrubAt = now() + SCRUB_EVERY;
@@ -193,22 +233,21 @@ final class Chores {
                 damage.narrow(0, store.wal().startLsn(), OffsetRanges.NONE);
                 damage.narrow(store.wal().endLsn(), Long.MAX_VALUE, OffsetRanges.NONE);
             }
+            boolean awaited = damage.takeAwaited();
             if (damage.places() == 0 || !damage.isRepairable()) {
                 lost = OffsetRanges.NONE;
-            } else if (again
-                    || findings != tried
-                    || accepting.size() > 0
-                    || damage.takeAwaited()
-                    || now() >= repairAt) {
+                reachedOthers = false;
+            } else if (again || findings != tried || accepting.size() > 0 || awaited || now() >= repairAt) {
                 // The member is held up by an entry that it has not applied, so it asks for that one every second.
                 retry = findings != tried || damage.firstFrom(store.applied() + 1) != Long.MAX_VALUE
                         ? SECOND
                         : Math.min(2 * retry, LONGEST_RETRY);
                 repairAt = now() + retry;
                 recheckSnapshots();
-                RepairRound.Result round = new RepairRound(store, others, lost, accepting).run();
+                RepairRound.Result round = new RepairRound(store, others, lost, accepting, awaited).run();
                 take(round);
-                damage.asked(round.asked(), findings);
+                reachedOthers = !round.answered().isEmpty();
+                damage.asked(round.rewrote() ? Set.of() : round.answered(), findings);
             }
         } finally {
             tried = findings;

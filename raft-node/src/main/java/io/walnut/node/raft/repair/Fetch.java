@@ -3,22 +3,31 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.log.EntryTag;
 import io.walnut.wal.WalRecord;
+import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** Gets entries from the other members, in ascending order, and remembers the last answer of each. For one thread. */
+/**
+ * Gets entries, in ascending order, from the other members and from the files that this member has set aside. Remembers the last
+ * answer of each source. For one thread.
+ */
 final class Fetch {
+    private static final Logger LOG = LoggerFactory.getLogger(Fetch.class);
+
     private final MemberStore store;
     private final OtherMembers others;
     private final Set<String> silent;
     private final List<String> ids;
     private final Map<String, Offer> offers = new HashMap<>();
+    private @Nullable Offer local;
+    private boolean localFailed;
     private List<TermIndex> samples = List.of();
     private long sampledTo = -1;
 
@@ -35,7 +44,9 @@ final class Fetch {
     WalRecord get(long index) {
         long to = Math.max(index + 1, store.damage().entries().skip(index));
         if (to != sampledTo) {
-            samples = store.entries().samplesFrom(to - 1);
+            samples = Stream.concat(
+                            store.entries().samplesFrom(to - 1).stream(), store.committedAround(index, to).stream())
+                    .toList();
             sampledTo = to;
         }
         for (String id : ids) {
@@ -47,21 +58,54 @@ final class Fetch {
                 silent.add(id);
                 continue;
             }
-            WalRecord entry = offer.entries().get(index);
-            if (entry != null
-                    && entry.tag() != EntryTag.ACCEPTED_LOSS
-                    && offer.proves(entry, store.log().getLastCommittedIndex(), samples)) {
-                return entry;
+            WalRecord copy = proven(index);
+            if (copy != null) {
+                return copy;
             }
         }
-        return null;
+        readLocal(index, to);
+        return proven(index);
     }
 
-    /** Whether every member has answered that it lacks the entry, and none can have dropped it for a trim that is still to come here. */
+    private void readLocal(long index, long to) {
+        if (!localFailed && (local == null || index >= local.end())) {
+            try {
+                local = Offer.of(store, index, to);
+            } catch (IOException e) {
+                LOG.debug("cannot search this member's own files for entry {}", index, e);
+                localFailed = true;
+            }
+        }
+    }
+
+    /** Looks at all answers so far, because one member may have the copy and another the terms that prove it. */
+    private @Nullable WalRecord proven(long index) {
+        long committed = store.log().getLastCommittedIndex();
+        List<TermIndex> own = ownEntries(index);
+        return answers()
+                .flatMap(offer -> offer.copies(index)
+                        .filter(copy -> copy.tag() != EntryTag.ACCEPTED_LOSS && offer.proves(copy, committed, own)))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns entries of the log to which this member's entry belongs. If it is committed, that is what all members have committed. */
+    private List<TermIndex> ownEntries(long index) {
+        return index > store.log().getLastCommittedIndex()
+                ? samples
+                : Stream.concat(samples.stream(), offers.values().stream().flatMap(offer -> offer.terms().stream()))
+                        .toList();
+    }
+
+    /**
+     * Whether every member has answered that it lacks the entry, and none can have dropped it for a trim that is still to come here.
+     * A copy that can be neither proved nor ruled out keeps the entry from counting as lost.
+     */
     boolean isLost(long index) {
         long applied = store.applied();
+        List<TermIndex> own = ownEntries(index);
         return offers.size() == ids.size()
-                && offered(index).allMatch(entry -> entry.tag() == EntryTag.ACCEPTED_LOSS)
+                && offered(index).allMatch(copy -> copy.tag() == EntryTag.ACCEPTED_LOSS || Offer.rulesOut(copy, own))
                 && offers.values().stream().allMatch(offer -> offer.snapshot() <= applied || offer.snapshot() < index);
     }
 
@@ -77,6 +121,10 @@ final class Fetch {
     }
 
     private Stream<WalRecord> offered(long index) {
-        return offers.values().stream().map(offer -> offer.entries().get(index)).filter(Objects::nonNull);
+        return answers().flatMap(offer -> offer.copies(index));
+    }
+
+    private Stream<Offer> answers() {
+        return Stream.concat(offers.values().stream(), Stream.ofNullable(local));
     }
 }

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 final class OtherMembers {
     private static final Logger LOG = LoggerFactory.getLogger(OtherMembers.class);
     private static final Duration FOR_ENTRIES = Duration.ofSeconds(10);
-    private static final Duration FOR_STATE = Duration.ofSeconds(3);
+    private static final Duration FOR_STATE = Duration.ofSeconds(2);
 
     private final RaftServer.Division division;
     private final Supplier<String> history;
@@ -65,6 +65,17 @@ final class OtherMembers {
     @Nullable
     Offer ask(String id, long from, long to) {
         return await(id, call(id, from, to, FOR_ENTRIES));
+    }
+
+    /** Returns the members that do not answer a small request quickly. */
+    Set<String> silent() {
+        Set<String> silent = new TreeSet<>();
+        survey().forEach((id, call) -> {
+            if (await(id, call) == null) {
+                silent.add(id);
+            }
+        });
+        return silent;
     }
 
     /** Returns the members that refuse the request, as older versions do. */

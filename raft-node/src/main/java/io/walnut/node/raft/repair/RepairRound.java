@@ -9,7 +9,6 @@ import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.WalCorruptException;
-import io.walnut.wal.WalException;
 import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalRecord;
@@ -37,6 +36,7 @@ final class RepairRound {
     private final OtherMembers others;
     private final OffsetRanges lostBefore;
     private final OffsetRanges accepted;
+    private final boolean awaited;
     private final long floor;
     private final LiveEntries needed;
     private final Set<String> silent = new HashSet<>();
@@ -44,24 +44,38 @@ final class RepairRound {
     private long repaired;
     private boolean changed;
     private boolean rewriting;
-    private boolean needsPurge;
+    private long lastUnsendable = -1;
 
-    /** @param changed whether another round may get further at once */
-    record Result(OffsetRanges lost, long repaired, boolean changed, Set<String> asked) {}
+    /**
+     * The outcome of a round.
+     *
+     * @param changed whether another round may get further at once
+     * @param rewrote whether a segment was rewritten, which ends the search for its entries early
+     * @param answered the members that answered every request
+     */
+    record Result(OffsetRanges lost, long repaired, boolean changed, boolean rewrote, Set<String> answered) {}
 
-    /** @param accepted entries whose loss an operator accepts */
-    RepairRound(MemberStore store, OtherMembers others, OffsetRanges lostBefore, OffsetRanges accepted) {
+    /**
+     * Prepares a round.
+     *
+     * @param accepted entries whose loss an operator accepts
+     * @param awaited whether the damage holds up a follower
+     */
+    RepairRound(
+            MemberStore store, OtherMembers others, OffsetRanges lostBefore, OffsetRanges accepted, boolean awaited) {
         this.store = store;
         this.damage = store.damage();
         this.others = others;
         this.lostBefore = lostBefore;
         this.accepted = accepted;
+        this.awaited = awaited;
         this.floor = store.floor();
         this.needed = new LiveEntries(store.state(), floor);
     }
 
     Result run() throws IOException {
-        Set<String> asked = new HashSet<>(others.ids());
+        Set<String> answered = new HashSet<>(others.ids());
+        silent.addAll(others.silent()); // a request for entries would wait much longer for each of them
         SealedFiles files = store.wal().sealedFiles();
         List<Part> sealed = files.parts();
         if (damage.firstFrom(sealed.isEmpty() ? 0 : sealed.getLast().lsns().to()) != Long.MAX_VALUE) {
@@ -72,38 +86,49 @@ final class RepairRound {
                 repair(part);
             }
         }
-        // After a snapshot, a restart does not need the applied entries that are missing. After a purge, followers do
-        // not.
-        if (needsPurge || damage.firstFrom(store.snapshotIndex() + 1) <= store.applied()) {
+        // After a snapshot, a restart does not need the missing entries. After a purge, followers do not either.
+        if (lastUnsendable >= 0 || damage.firstFrom(store.snapshotIndex() + 1) <= store.applied()) {
             long index = store.replaceSnapshots();
-            if (needsPurge) {
+            if (lastUnsendable >= 0) {
+                store.log().catchingUp().cannotSend(lastUnsendable);
                 store.log().purgeAllBefore(index);
             }
             changed |= store.floor() > floor;
         }
-        asked.removeAll(silent);
-        return new Result(lost, repaired, changed, rewriting ? Set.of() : asked);
+        answered.removeAll(silent);
+        return new Result(lost, repaired, changed, rewriting, answered);
     }
 
-    /** Rewrites the segment if that gains an entry, or if it is damaged and no more entries can be expected. */
+    /**
+     * Rewrites the segment if that gains an entry, or if it has damaged bytes. That does not wait for silent members, because no follower
+     * takes a snapshot with a damaged file.
+     */
     private void repair(Part part) throws IOException {
         LsnRange lsns = part.lsns();
         OffsetRanges suspects = damage.entries().within(lsns.from(), lsns.to());
         Fetch fetch = new Fetch(store, others, silent);
         var missing = new OffsetRanges.Builder();
         var nowhere = new OffsetRanges.Builder();
-        boolean settled = true;
+        long gaps = 0;
+        boolean unreadable = false;
         for (int range = 0; range < suspects.size(); range++) {
             for (long index = needed.next(suspects.from(range));
                     index < suspects.to(range);
                     index = needed.next(index + 1)) {
-                WalRecord own = own(index);
-                if (own != null) {
-                    needsPurge |= own.tag() == EntryTag.ACCEPTED_LOSS && index >= floor;
+                try {
+                    if (store.wal().read(index).tag() == EntryTag.ACCEPTED_LOSS) {
+                        cannotSend(index);
+                    }
                     continue;
+                } catch (WalGapException e) {
+                    gaps++;
+                } catch (WalIoException e) {
+                    unreadable = true;
+                } catch (WalCorruptException e) {
+                    LOG.debug("entry {} must be fetched", index, e);
                 }
                 if (substitute(fetch, index) != null) {
-                    new Rewrite(part).run(isDamaged(part));
+                    new Rewrite(part, isDamaged(part)).run();
                     return;
                 }
                 if (index > store.log().getLastCommittedIndex() && fetch.isInLeadersSnapshot(index)) {
@@ -116,38 +141,40 @@ final class RepairRound {
                     return;
                 }
                 missing.add(index, index + 1);
-                if (!fetch.isLost(index)) {
-                    settled = false;
-                    if (index < floor
-                            && lostBefore.skip(index) > index) { // a member that falls silent does not end the alarm
-                        nowhere.add(index, index + 1);
-                    }
-                } else if (index >= floor && index <= store.applied()) {
-                    needsPurge = true;
-                } else if (index < floor
-                        || others.leader().isEmpty()) { // a leader replaces an entry that was never committed
+                cannotSend(index);
+                if (countsAsLost(fetch, index)) {
                     nowhere.add(index, index + 1);
                 }
             }
         }
-        if (settled && !suspects.equals(lostBefore.within(lsns.from(), lsns.to())) && isDamaged(part)) {
-            new Rewrite(part).run(true);
+        boolean onlyGaps = !part.isHole() && gaps == suspects.offsets();
+        if (!onlyGaps && (awaited || !unreadable) && isDamaged(part)) {
+            new Rewrite(part, true).run();
             return;
         }
         damage.narrow(lsns.from(), lsns.to(), part.isHole() ? suspects : missing.build());
         lost = lost.union(nowhere.build());
     }
 
-    private boolean isDamaged(Part part) {
-        return part.isHole() || !store.wal().sealedFiles().verify(part, _ -> {}).isEmpty();
+    /** Notes an entry that this member lacks. Once it is applied, a follower can be sent a snapshot in its place. */
+    private void cannotSend(long index) {
+        if (index >= floor && index <= store.applied()) {
+            lastUnsendable = index;
+        }
     }
 
-    private @Nullable WalRecord own(long index) throws WalException {
-        try {
-            return store.entries().find(index);
-        } catch (WalIoException e) {
-            return null;
+    private boolean countsAsLost(Fetch fetch, long index) {
+        if (index < floor) {
+            // A member that falls silent does not end the alarm.
+            return fetch.isLost(index) || lostBefore.skip(index) > index;
         }
+        // An applied entry is judged after the purge, when it may be dead. A leader replaces one that was never
+        // committed.
+        return index > store.applied() && others.leader().isEmpty() && fetch.isLost(index);
+    }
+
+    private boolean isDamaged(Part part) {
+        return part.isHole() || !store.wal().sealedFiles().verify(part, _ -> {}).isEmpty();
     }
 
     /** Returns a copy of the entry, the mark of its accepted loss, or null. */
@@ -164,17 +191,20 @@ final class RepairRound {
     /** Fetches anew, because only what is proved during the replacement is safe from a truncation. */
     private final class Rewrite implements SealedFiles.Source {
         private final LsnRange lsns;
+        private final boolean damaged;
         private final Fetch fetch = new Fetch(store, others, silent);
         private final OffsetRanges.Builder missing = new OffsetRanges.Builder();
         private final List<WalRecord> configurations = new ArrayList<>();
         private long fetched;
         private long givenUp;
 
-        Rewrite(Part part) {
+        /** @param damaged whether the old file is kept as evidence */
+        Rewrite(Part part, boolean damaged) {
             this.lsns = part.lsns();
+            this.damaged = damaged;
         }
 
-        void run(boolean damaged) throws IOException {
+        void run() throws IOException {
             rewriting = true;
             String report = "entries " + lsns + " were written again; the first damaged one was "
                     + damage.firstFrom(lsns.from());
@@ -252,8 +282,10 @@ final class RepairRound {
                     }
                     return copy;
                 }
-                if (unreadable != null) {
-                    throw unreadable; // the disk may return it later, and it may be the last copy
+                // The disk may return the entry later. If a follower cannot wait for that, later rounds read the
+                // evidence.
+                if (unreadable != null && !(awaited && damaged)) {
+                    throw unreadable;
                 }
                 missing.add(index, index + 1);
             }

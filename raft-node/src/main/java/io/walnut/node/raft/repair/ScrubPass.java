@@ -32,11 +32,24 @@ final class ScrubPass {
         if (!parts.hasNext()) {
             return false;
         }
+        verify(store, parts.next(), pace);
+        return true;
+    }
+
+    /** Verifies the sealed segment that has an entry, at full speed. */
+    static void verifySegmentOf(MemberStore store, long index) {
+        for (Part part : store.wal().sealedFiles().parts()) {
+            if (part.lsns().from() <= index && index < part.lsns().to()) {
+                verify(store, part, _ -> {});
+            }
+        }
+    }
+
+    private static void verify(MemberStore store, Part part, IntConsumer pace) {
         store.wal()
                 .sealedFiles()
-                .verify(parts.next(), pace)
+                .verify(part, pace)
                 .forEach(range -> store.damage().found(range, "the scrub has found wrong or unreadable bytes"));
-        return true;
     }
 
     /** Finds live entries that a repair has left out, here or at the member whose snapshot this one has. Checksums do not show them. */

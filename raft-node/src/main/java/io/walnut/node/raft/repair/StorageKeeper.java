@@ -9,7 +9,6 @@ import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.gaps.OffsetRanges;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,9 +55,9 @@ public final class StorageKeeper {
     }
 
     /** Starts the work, unless a benchmark runs the member on Ratis's own log. */
-    public void start(MemberStore store, Path groupDirectory) {
+    public void start(MemberStore store) {
         if (store.division().getRaftLog() instanceof WalRaftLog) {
-            Chores started = new Chores(store, groupDirectory);
+            Chores started = new Chores(store);
             chores = started;
             damage.onFound(() -> LockSupport.unpark(started.thread));
             started.thread.start();
@@ -74,22 +73,33 @@ public final class StorageKeeper {
     }
 
     /**
-     * Says why this member must not vote now. Its Raft log must be whole. Damage in entries that a snapshot covers counts only until a
-     * repair has been tried: Raft no longer needs them, and one record that is lost everywhere must not stop all
-     * elections.
+     * Whether this member may stand for election. Its Raft log must be whole. Damage in entries that a snapshot covers counts only
+     * until a repair has been tried: Raft no longer needs them, and one record that is lost everywhere must not stop all elections.
+     */
+    public boolean mayLead() {
+        Chores now = chores;
+        return damage.places() == 0
+                || !damage.isRepairable()
+                || (now != null
+                        && now.tried == damage.findings()
+                        && damage.firstFrom(Math.min(now.store.snapshotIndex(), now.store.applied()) + 1)
+                                == Long.MAX_VALUE);
+    }
+
+    /**
+     * Says why this member does not vote now. One that may not lead does not vote either, unless there is no leader and the members
+     * that answer have no copy for it. Only a leader can help it then, with a snapshot or with entries that replace the damaged ones.
+     * The vote is safe because it depends on the end of the log alone, which is known.
      */
     public Optional<String> whyAbstain() {
         Chores now = chores;
-        boolean abstains = damage.places() > 0
-                && damage.isRepairable()
-                && (now == null
-                        || now.tried != damage.findings()
-                        || damage.firstFrom(Math.min(now.store.snapshotIndex(), now.store.applied()) + 1)
-                                != Long.MAX_VALUE);
-        return abstains
-                ? Optional.of(
-                        "this node has damaged entries; it does not vote until it has fetched them from another member")
-                : Optional.empty();
+        return mayLead()
+                        || (now != null
+                                && now.hasAskedInVain()
+                                && now.others.leader().isEmpty())
+                ? Optional.empty()
+                : Optional.of(
+                        "this node has damaged entries; it does not vote until it has fetched them from another member");
     }
 
     /** Returns the number of ranges that no member has, and whose loss has not been accepted. */

@@ -6,10 +6,12 @@ import io.walnut.node.door.LowPriority;
 import io.walnut.wal.io.PastCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -21,6 +23,8 @@ import org.slf4j.LoggerFactory;
 public final class SnapshotPush {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotPush.class);
     private static final int OFFERS = 3;
+    /** The number of the image among the files. */
+    private static final int IMAGE = 0;
     /** Each has one part in flight. Fewer leave the disks idle, and more lengthen the queue in which appends wait. */
     private static final int FILES_AT_ONCE = 4;
 
@@ -42,10 +46,10 @@ public final class SnapshotPush {
     private final SnapshotSend source;
     private final Link link;
     private final AppendsFirst appends;
-    private final Runnable suspect;
+    private final Consumer<Path> suspect;
 
-    /** @param suspect is called when the follower has found damage */
-    public SnapshotPush(SnapshotSend source, Link link, AppendsFirst appends, Runnable suspect) {
+    /** @param suspect is given each file in which the follower has found damage */
+    public SnapshotPush(SnapshotSend source, Link link, AppendsFirst appends, Consumer<Path> suspect) {
         this.source = source;
         this.link = link;
         this.appends = appends;
@@ -67,7 +71,7 @@ public final class SnapshotPush {
             send(file, there.getLong(file * Long.BYTES), files.get(file).bytes());
             return file;
         });
-        check(call(request(SnapshotReceiver.FINISH), ByteString.EMPTY));
+        check(call(request(SnapshotReceiver.FINISH), ByteString.EMPTY), IMAGE);
         return true;
     }
 
@@ -85,7 +89,7 @@ public final class SnapshotPush {
         for (int i = 0; i < OFFERS; i++) {
             try {
                 ByteString answer = link.call(ByteString.copyFrom(offer.toByteArray()));
-                check(answer);
+                check(answer, IMAGE);
                 return answer.substring(1).asReadOnlyByteBuffer().slice();
             } catch (ExecutionException e) {
                 LOG.debug("the offer of a snapshot was not answered", e);
@@ -107,7 +111,7 @@ public final class SnapshotPush {
             appends.await();
             ByteString data = source.read(file, position, buffer);
             appends.await();
-            check(call(part, data));
+            check(call(part, data), file);
             position += buffer.capacity();
         } while (position < end);
     }
@@ -127,9 +131,9 @@ public final class SnapshotPush {
         }
     }
 
-    private void check(ByteString answer) throws IOException, InterruptedException {
+    private void check(ByteString answer, int file) throws IOException, InterruptedException {
         if (answer.byteAt(0) == SnapshotReceiver.DAMAGED) {
-            suspect.run();
+            suspect.accept(source.snapshot.getFiles().get(file).getPath());
             Thread.sleep(AFTER_DAMAGE);
         }
         if (answer.byteAt(0) != SnapshotReceiver.OK) {

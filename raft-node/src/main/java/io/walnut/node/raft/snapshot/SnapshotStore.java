@@ -1,10 +1,12 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.raft.log.DroppedSegments;
 import io.walnut.node.raft.log.SnapshotSource;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
+import io.walnut.wal.tool.SegmentFile;
 import java.io.File;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -17,10 +19,12 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -64,8 +68,9 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     private final Path discarded;
     private final SnapshotReceiver receiver;
     private final HeldSnapshots held;
+    private final DroppedSegments dropped;
     private final AtomicBoolean outdated = new AtomicBoolean();
-    private volatile Runnable onSuspect = () -> {};
+    private volatile Consumer<OptionalLong> onSuspect = _ -> {};
 
     /** Whether the receiver has verified the snapshot that was installed last. Guarded by this. */
     private boolean verified;
@@ -88,6 +93,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         this.replaced = group.resolve("replaced");
         this.discarded = group.resolve("discarded");
         this.receiver = new SnapshotReceiver(group.resolve("received"), incoming, System::nanoTime);
+        this.dropped = new DroppedSegments(group);
         this.held = new HeldSnapshots(group.resolve("held"), System::nanoTime);
     }
 
@@ -106,12 +112,25 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
 
     /** Notes that a copy of a snapshot was damaged. The cause may be in the snapshot, or in the WAL as well. */
     public void suspect() {
-        outdate();
-        onSuspect.run();
+        suspect(OptionalLong.empty());
     }
 
-    /** Sets what checks the WAL after {@link #suspect}. */
-    public void onSuspect(Runnable check) {
+    /** Like {@link #suspect()}, for a known file of a snapshot. */
+    public void suspectFile(Path file) {
+        try {
+            suspect(OptionalLong.of(SegmentFile.range(file).from()));
+        } catch (IOException e) {
+            suspect(); // it is the image, or its header or trailer is damaged
+        }
+    }
+
+    private void suspect(OptionalLong entry) {
+        outdate();
+        onSuspect.accept(entry);
+    }
+
+    /** Sets what checks the WAL after {@link #suspect()}. It is given an entry of the damaged segment, if that is known. */
+    public void onSuspect(Consumer<OptionalLong> check) {
         onSuspect = check;
     }
 
@@ -130,6 +149,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         DurableFiles.deleteTree(incoming);
         DurableFiles.deleteTree(discarded);
         held.deleteLeftovers();
+        dropped.deleteLeftovers();
         for (Path directory : subdirectories(group)) {
             // Ratis moves the old directory here during an installation, and a crash may keep it from deleting it.
             if (directory.getFileName().toString().startsWith("snapshots.")) {
@@ -282,6 +302,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     @Override
     public synchronized void adoptInto(Wal wal) throws IOException {
         Snapshot latest = valid.getFirst();
+        dropped.keep(wal, latest.floor());
         if (verified) { // reading the segments again would keep the server's lock for long
             wal.adoptVerified(latest.segments(), latest.index() + 1);
         } else {

@@ -109,6 +109,9 @@ final class DiskReader {
             LogEntryProto entry = appender.getRaftLog().get(index);
             return entry == null ? null : Entry.of(entry);
         } catch (IOException | RuntimeException e) {
+            if (appender.log != null) {
+                appender.log.stored().damage().holdsUpFollower();
+            }
             warn("cannot read entry " + index + ", which follower " + appender.getFollowerId() + " needs", e);
             return null;
         }

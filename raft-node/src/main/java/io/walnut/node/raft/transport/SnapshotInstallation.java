@@ -78,7 +78,7 @@ final class SnapshotInstallation {
                 RaftLog log = leader.getRaftLog();
                 var appends =
                         new AppendsFirst(() -> log.getNextIndex() - 1, log::getLastCommittedIndex, System::nanoTime);
-                if (new SnapshotPush(files, this::push, appends, store::suspect).run()) {
+                if (new SnapshotPush(files, this::push, appends, store::suspectFile).run()) {
                     return send(List.of(files.completion()));
                 }
             }

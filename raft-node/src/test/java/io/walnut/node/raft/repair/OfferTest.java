@@ -3,6 +3,7 @@ package io.walnut.node.raft.repair;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.ImmutableListMultimap;
 import io.walnut.node.raft.log.EntryTag;
 import io.walnut.wal.WalRecord;
 import java.nio.ByteBuffer;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class OfferTest {
+    private static final int TWO_EMPTY_LISTS = 2 * Integer.BYTES;
     private static final LogEntryProto ENTRY = LogEntryProto.newBuilder()
             .setTerm(2)
             .setIndex(10)
@@ -25,6 +27,21 @@ class OfferTest {
 
     private static WalRecord at(long index) {
         return new WalRecord(index, EntryTag.of(ENTRY), ByteBuffer.wrap(ENTRY.toByteArray()));
+    }
+
+    private static Offer offer(long committed, List<TermIndex> samples, Map<Long, WalRecord> entries) {
+        return new Offer(11, committed, 3, samples, entries, List.of(), ImmutableListMultimap.of());
+    }
+
+    private static Offer setAside(long committed, List<TermIndex> samples) {
+        return new Offer(
+                11,
+                committed,
+                3,
+                samples,
+                Map.of(),
+                List.of(TermIndex.valueOf(1, 4)),
+                ImmutableListMultimap.of(10L, at(10)));
     }
 
     @ParameterizedTest(name = "{0}")
@@ -46,7 +63,7 @@ class OfferTest {
             long term,
             long index,
             boolean proved) {
-        Offer offer = new Offer(11, committed, -1, List.of(TermIndex.valueOf(term, index)), Map.of());
+        Offer offer = offer(committed, List.of(TermIndex.valueOf(term, index)), Map.of(10L, at(10)));
         assertThat(offer.proves(at(10), ownCommitted, List.of(TermIndex.valueOf(ownTerm, ownIndex))))
                 .as(when)
                 .isEqualTo(proved);
@@ -54,12 +71,41 @@ class OfferTest {
 
     @Test
     void aCopyWithOtherBytesOrAnotherIndexIsRefused() throws Exception {
-        Offer offer = new Offer(11, 5, 3, List.of(TermIndex.valueOf(2, 12)), Map.of(10L, at(10)));
+        Offer offer = offer(5, List.of(TermIndex.valueOf(2, 12)), Map.of(10L, at(10)));
         assertThat(Offer.decode(offer.encode())).isEqualTo(offer);
         byte[] bytes = offer.encode().toByteArray();
-        bytes[bytes.length - 1] ^= 1;
+        bytes[bytes.length - 1 - TWO_EMPTY_LISTS] ^= 1;
         assertThatThrownBy(() -> Offer.decode(ByteString.copyFrom(bytes))).hasMessageContaining("checksum");
-        assertThatThrownBy(() -> Offer.decode(new Offer(11, 5, 3, List.of(), Map.of(9L, at(9))).encode()))
+        assertThatThrownBy(() ->
+                        Offer.decode(offer(5, List.of(), Map.of(9L, at(9))).encode()))
                 .hasMessageContaining("expected entry 9");
+    }
+
+    @Test
+    void onlyItsOwnTermProvesACopyThatWasSetAside() {
+        List<TermIndex> termThree = List.of(TermIndex.valueOf(3, 20));
+        Offer offer = setAside(20, termThree);
+        assertThat(offer.copies(10)).containsExactly(at(10));
+        assertThat(offer.proves(at(10), 20, termThree)).isFalse();
+        assertThat(offer.proves(at(10), 20, List.of(TermIndex.valueOf(2, 10)))).isTrue();
+    }
+
+    @ParameterizedTest(name = "term {0} at index {1}: {2}")
+    @CsvSource({"3, 9, true", "3, 10, true", "3, 11, false", "1, 9, false", "1, 10, true", "1, 11, true", "2, 10, false"
+    })
+    void aCopyOfEntryTenOfTermTwoIsRuledOut(long term, long index, boolean ruledOut) {
+        assertThat(Offer.rulesOut(at(10), List.of(TermIndex.valueOf(term, index))))
+                .isEqualTo(ruledOut);
+    }
+
+    @Test
+    void termsAndCopiesThatWereSetAsideTravelAfterWhatOlderVersionsRead() throws Exception {
+        Offer offer = setAside(5, List.of());
+        assertThat(Offer.decode(offer.encode())).isEqualTo(offer);
+
+        Offer plain = offer(5, List.of(), Map.of());
+        ByteString older = plain.encode().substring(0, plain.encode().size() - TWO_EMPTY_LISTS);
+        assertThat(offer.encode().startsWith(older)).isTrue();
+        assertThat(Offer.decode(older)).isEqualTo(plain);
     }
 }

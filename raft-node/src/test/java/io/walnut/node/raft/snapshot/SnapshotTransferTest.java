@@ -103,7 +103,10 @@ class SnapshotTransferTest {
                 1,
                 _ -> InstallSnapshotRequestProto.getDefaultInstance())) {
             assertThat(new SnapshotPush(
-                                    send, link, new AppendsFirst(() -> 0, () -> 0, System::nanoTime), store::suspect)
+                                    send,
+                                    link,
+                                    new AppendsFirst(() -> 0, () -> 0, System::nanoTime),
+                                    store::suspectFile)
                             .run())
                     .isTrue();
         }
