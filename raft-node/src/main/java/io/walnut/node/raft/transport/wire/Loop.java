@@ -2,6 +2,7 @@ package io.walnut.node.raft.transport.wire;
 
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoop;
+import io.grpc.netty.shaded.io.netty.util.concurrent.GlobalEventExecutor;
 import io.walnut.node.door.LowPriority;
 import io.walnut.node.door.PortThreads;
 import java.time.Duration;
@@ -79,6 +80,9 @@ public final class Loop implements Executor, AutoCloseable {
                 var _ = socket.close();
             }
         });
+        // Netty reports the end of a loop in a shared thread, which would inherit a low priority if this loop started
+        // it.
+        GlobalEventExecutor.INSTANCE.execute(() -> {});
         boolean _ = events.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.SECONDS);
     }
 }
