@@ -9,8 +9,6 @@ import io.walnut.client.ReadOptions;
 import io.walnut.node.MemberDirectories.Stage;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.log.WalRaftLog;
-import io.walnut.wal.Wal;
-import io.walnut.wal.WalOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -124,6 +122,7 @@ class DamageCombinationsTest {
                 // The leader cannot send what its only follower needs.
                 "SNAPSHOT* SNAPSHOT MISSING running n2-down",
                 "AHEAD* AHEAD MISSING running n2-down",
+                "SNAPSHOT* SNAPSHOT* EMPTY running",
                 // Another record has the same index.
                 "SNAPSHOT* SNAPSHOT* STALE running",
                 // No leader can be elected before the repair, or no repair is possible without a leader.
@@ -159,7 +158,7 @@ class DamageCombinationsTest {
         List<Copy> late = copies(Stage.AHEAD, Stage.SNAPSHOT);
         for (Copy first : late) {
             for (Copy second : late) {
-                for (Copy third : copies(Stage.STALE, Stage.MISSING, Stage.STORED, Stage.COMMITTED)) {
+                for (Copy third : copies(Stage.EMPTY, Stage.STALE, Stage.MISSING, Stage.STORED, Stage.COMMITTED)) {
                     for (int flips = first.flips; flips <= first.flips * (1 + second.flips); flips++) {
                         List<Copy> copies = List.of(new Copy(first.stage, flips), second, third);
                         IntStream.rangeClosed(0, 2).forEach(down -> cases.add(new Case(copies, true, down)));
@@ -170,6 +169,8 @@ class DamageCombinationsTest {
                 }
             }
         }
+        // A member with an empty disk never counts towards a majority.
+        cases.removeIf(one -> one.of(3).stage == Stage.EMPTY && (one.down == 1 || one.down == 2));
         String wanted = System.getProperty("walnut.cases", ".*");
         return cases.stream().filter(one -> one.toString().matches(wanted));
     }
@@ -312,30 +313,6 @@ class DamageCombinationsTest {
         cluster.stop(1, 2, 3);
         Files.copy(terms, cluster.group(1).resolve("terms"), StandardCopyOption.REPLACE_EXISTING);
         cluster.start(1, 2, 3);
-        appendAndSettle();
-        var _ = cluster.storage().scrub();
-        await("no damage", n -> cluster.member(n).damagedPlaces() == 0);
-        assertThat(read()).isEqualTo(tagsWithout());
-    }
-
-    /** The log of n3 lacks its first entry, so its start moves everything to {@code damaged-*}. */
-    @Test
-    void aLogThatWasMovedAsideStillSuppliesTheLastCopy() throws Exception {
-        Case one = Case.parse("SNAPSHOT* SNAPSHOT* COMMITTED");
-        for (int n = 1; n <= 3; n++) {
-            directories.copyTo(directory, n, one.of(n).stage);
-        }
-        try (Wal wal = Wal.open(cluster.group(3).resolve("wal"), WalOptions.defaults())) {
-            wal.trimBefore(1);
-        }
-        for (int n = 1; n <= 2; n++) {
-            cluster.record(n, LOG, RECORD).flip();
-            start(one, n);
-        }
-        records = MemberDirectories.ALL_RECORDS;
-        cluster.start(3);
-        assertThat(cluster.group(3)).isDirectoryContaining("glob:**/damaged-*");
-
         appendAndSettle();
         var _ = cluster.storage().scrub();
         await("no damage", n -> cluster.member(n).damagedPlaces() == 0);

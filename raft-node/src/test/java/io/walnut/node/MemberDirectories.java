@@ -39,6 +39,8 @@ final class MemberDirectories {
 
     /** How far a member got. */
     enum Stage {
+        /** It has a new disk. Only n3. */
+        EMPTY,
         /** It has a record that was never committed at the record's index, from an earlier leader. Only n3. */
         STALE,
         /** Its log ends before the record. */
@@ -74,7 +76,9 @@ final class MemberDirectories {
 
     /** Copies a member's directory into that of a cluster. */
     void copyTo(Path cluster, int n, Stage stage) throws IOException {
-        copy(saved(n, stage), cluster.resolve("n" + n));
+        if (stage != Stage.EMPTY) {
+            copy(saved(n, stage), cluster.resolve("n" + n));
+        }
     }
 
     private void writeStaleRecords(StorageCluster cluster) throws Exception {

@@ -23,6 +23,8 @@ import java.util.stream.Stream;
  * <p>One thread at a time may call {@link #keep}. Others may list and delete files meanwhile.
  */
 public final class DroppedSegments {
+    public static final String DIRECTORY = "dropped";
+
     private static final Pattern NAME = Pattern.compile("(\\d{1,18})-(\\d{1,18})-[0-9a-f-]+\\.seg");
 
     private final Path group;
@@ -34,7 +36,7 @@ public final class DroppedSegments {
 
     public DroppedSegments(Path groupDirectory) {
         this.group = groupDirectory;
-        this.directory = group.resolve("dropped");
+        this.directory = group.resolve(DIRECTORY);
         this.staging = group.resolve("dropping");
     }
 

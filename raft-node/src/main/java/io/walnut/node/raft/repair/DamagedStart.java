@@ -1,6 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.log.DroppedSegments;
 import io.walnut.node.raft.log.SnapshotFit;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.vote.DurableFiles;
@@ -141,10 +142,12 @@ public final class DamagedStart {
                 "the log cannot be repaired in place and is moved to {}; the leader sends everything again: {}",
                 evidence,
                 why.getMessage());
-        for (String name : List.of("snapshots", "wal")) {
-            Files.move(group.resolve(name), evidence.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-            DurableFiles.syncDirectory(evidence);
-            DurableFiles.syncDirectory(group);
+        for (String name : List.of(DroppedSegments.DIRECTORY, "snapshots", "wal")) {
+            if (Files.exists(group.resolve(name))) {
+                Files.move(group.resolve(name), evidence.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.syncDirectory(evidence);
+                DurableFiles.syncDirectory(group);
+            }
         }
         snapshots.open();
     }

@@ -75,7 +75,9 @@ record Offer(
         long from = range.getLong();
         long to = range.getLong();
         String history = StandardCharsets.UTF_8.decode(range).toString();
-        String own = store.history().get();
+        // An empty member has only the id that it would give a new group. It must answer, or its leader sends no
+        // snapshot.
+        String own = store.wal().endLsn() == 0 ? "" : store.history().get();
         if (!history.isEmpty() && !own.isEmpty() && !history.equals(own)) {
             throw new IOException("this node holds another history, in which equal indexes and terms prove nothing");
         }

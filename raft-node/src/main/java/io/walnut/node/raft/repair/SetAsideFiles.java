@@ -7,7 +7,6 @@ import io.walnut.wal.tool.SegmentFile;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,9 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads entries from segments that are no longer a part of the log: {@linkplain DroppedSegments dropped} ones, quarantined ones, and
- * those of a log that was moved to {@code damaged-*}. Such an entry may never have been committed; only its term can show that it
- * was. Opens the files at the first search. For one thread.
+ * Reads entries from segments that are no longer a part of the log: {@linkplain DroppedSegments dropped} and quarantined ones. Such
+ * an entry may never have been committed; only its term can show that it was. A log that was moved to {@code damaged-*} is not read,
+ * because it may belong to another history, in which equal terms prove nothing.
+ *
+ * <p>Opens the files at the first search. For one thread.
  */
 final class SetAsideFiles implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SetAsideFiles.class);
@@ -67,27 +68,14 @@ final class SetAsideFiles implements AutoCloseable {
                 paths.add(kept.path());
             }
         }
-        paths.addAll(list(group.resolve("wal"), "*.seg.quarantined"));
-        for (Path damaged : list(group, "damaged-*")) {
-            paths.addAll(list(damaged.resolve("wal"), "*.{seg,seg.quarantined}"));
+        try (DirectoryStream<Path> quarantined = Files.newDirectoryStream(group.resolve("wal"), "*.seg.quarantined")) {
+            quarantined.forEach(paths::add);
         }
         return paths;
     }
 
     private boolean isWanted(LsnRange entries) {
         return entries.from() < wanted.to() && wanted.from() < entries.to();
-    }
-
-    private static List<Path> list(Path directory, String glob) throws IOException {
-        List<Path> paths = new ArrayList<>();
-        if (Files.isDirectory(directory)) {
-            try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, glob)) {
-                files.forEach(paths::add);
-            } catch (NoSuchFileException e) {
-                // An operator has deleted it meanwhile.
-            }
-        }
-        return paths;
     }
 
     @Override
