@@ -158,6 +158,10 @@ final class AppendPipeline implements AppendCall.Listener {
         }
     }
 
+    ClientClock clock() {
+        return cluster.clock();
+    }
+
     /** Returns the deadline of a batch that is added now. */
     Deadline newDeadline() {
         return cluster.newDeadline();
@@ -200,7 +204,7 @@ final class AppendPipeline implements AppendCall.Listener {
     /** Waits until the batch has ended. Does not throw its failure; see {@link #failure}. */
     void await(CompletableFuture<Appended> batch) {
         try {
-            batch.get();
+            clock().get(batch);
         } catch (InterruptedException e) {
             throw Errors.interrupted("log '" + log + "': waiting for what is in flight", true, e);
         } catch (ExecutionException e) {

@@ -3,7 +3,6 @@ package io.walnut.client;
 import io.walnut.protocol.v1.OpenProducerResponse;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 
@@ -11,11 +10,11 @@ import java.util.function.Consumer;
 abstract class AppendedLogs extends ConsumedLogs {
     final OpenPipelines pipelines;
     private final AtomicAppends atomicAppends;
-    final ScheduledExecutorService timer =
-            Executors.newSingleThreadScheduledExecutor(Threads.daemons("walnut-client-timer"));
+    final ScheduledExecutorService timer;
 
     AppendedLogs(ClusterAccess cluster) {
         super(cluster);
+        this.timer = cluster.clock().newTimer();
         this.pipelines = new OpenPipelines(cluster, timer);
         this.atomicAppends = new AtomicAppends(cluster, admin);
     }

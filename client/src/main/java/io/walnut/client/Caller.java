@@ -11,7 +11,6 @@ import io.walnut.protocol.v1.LogServiceGrpc;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -138,8 +137,7 @@ final class Caller {
     private <Q, R> R once(MethodDescriptor<Q, R> method, Q request, String endpoint, long timeoutNanos, boolean alone)
             throws AttemptException {
         SentTracer tracer = new SentTracer();
-        CallOptions options =
-                tracer.on(CallOptions.DEFAULT).withDeadlineAfter(Math.max(1, timeoutNanos), TimeUnit.NANOSECONDS);
+        CallOptions options = cluster.clock().withTimeout(tracer.on(CallOptions.DEFAULT), Math.max(1, timeoutNanos));
         try {
             return ClientCalls.blockingUnaryCall(transport.channel(endpoint), method, options, request);
         } catch (WalnutException e) {

@@ -49,6 +49,10 @@ record ClusterAccess(
 
     /** Returns the deadline of a call that begins now. */
     Deadline newDeadline() {
-        return Deadline.in(deadline);
+        return Deadline.in(deadline, clock());
+    }
+
+    ClientClock clock() {
+        return transport.clock();
     }
 }

@@ -6,18 +6,18 @@ import java.util.concurrent.TimeUnit;
 /**
  * The point in time by which a call must end.
  *
- * @param atNanos in the time of {@link System#nanoTime}
+ * @param atNanos in the time of {@code clock}
  * @param of the time that the call had in all
  */
-record Deadline(long atNanos, Duration of) {
+record Deadline(ClientClock clock, long atNanos, Duration of) {
     private static final long LAST_ATTEMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    static Deadline in(Duration duration) {
-        return new Deadline(System.nanoTime() + duration.toNanos(), duration);
+    static Deadline in(Duration duration, ClientClock clock) {
+        return new Deadline(clock, clock.nanoTime() + duration.toNanos(), duration);
     }
 
     long remainingNanos() {
-        return atNanos - System.nanoTime();
+        return atNanos - clock.nanoTime();
     }
 
     boolean passed() {
@@ -36,7 +36,7 @@ record Deadline(long atNanos, Duration of) {
     /** Sleeps, but not past the deadline. Returns false if the thread was interrupted; its interrupt flag is then set. */
     boolean sleep(long millis) {
         try {
-            TimeUnit.NANOSECONDS.sleep(Math.max(0, Math.min(TimeUnit.MILLISECONDS.toNanos(millis), remainingNanos())));
+            clock.sleep(Math.max(0, Math.min(TimeUnit.MILLISECONDS.toNanos(millis), remainingNanos())));
             return true;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -79,8 +79,8 @@ final class Dialer {
         }
     }
 
-    boolean isSilent(HostPort address) {
-        return SilentPort.isAt(address, certificates != null);
+    boolean isSilent(HostPort address, ClientClock clock) {
+        return SilentPort.isAt(address, certificates != null, clock);
     }
 
     /** Opens a connection. Retries by gRPC are disabled, because only the client knows what is safe to retry. */

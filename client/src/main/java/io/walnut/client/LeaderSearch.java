@@ -2,7 +2,6 @@ package io.walnut.client;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Asks all nodes side by side whether they lead, after a call to one of them has failed. The pauses between attempts grow,
@@ -26,8 +25,8 @@ final class LeaderSearch {
     /** Asks all but {@code failed}, and returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
     synchronized void after(String failed, Runnable onFound) {
         if (running.isDone()) {
-            CompletableFuture<String> found =
-                    new CompletableFuture<String>().orTimeout(LENGTH_MS, TimeUnit.MILLISECONDS);
+            CompletableFuture<String> found = new CompletableFuture<>();
+            transport.clock().runLater(LENGTH_MS, Runnable::run, () -> found.cancel(false));
             running = found;
             router.known().stream()
                     .filter(endpoint -> !endpoint.equals(failed))
@@ -37,12 +36,11 @@ final class LeaderSearch {
     }
 
     private void askLater(String endpoint, CompletableFuture<String> found, long pauseMs) {
-        CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS, ForkJoinPool.commonPool())
-                .execute(() -> {
-                    if (!found.isDone() && !transport.isClosed()) {
-                        ask(endpoint, found, pauseMs + pauseMs / 8);
-                    }
-                });
+        transport.clock().runLater(pauseMs, ForkJoinPool.commonPool(), () -> {
+            if (!found.isDone() && !transport.isClosed()) {
+                ask(endpoint, found, pauseMs + pauseMs / 8);
+            }
+        });
     }
 
     private void ask(String endpoint, CompletableFuture<String> found, long nextPauseMs) {

@@ -31,12 +31,14 @@ import org.jspecify.annotations.Nullable;
 public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
     private final String log;
     private final RecordFetcher fetcher;
+    private final ClientClock clock;
     private final Consumer<LogReader> onClose;
     private volatile long nextOffset;
 
     LogReader(String log, ReadOptions options, boolean tail, ClusterAccess cluster, Consumer<LogReader> onClose) {
         this.log = log;
         this.fetcher = new RecordFetcher(log, options, tail, cluster);
+        this.clock = cluster.clock();
         this.onClose = onClose;
         this.nextOffset = options.from();
     }
@@ -85,7 +87,7 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
      * @throws IllegalStateException if the client has been closed before this reader was at its end
      */
     public @Nullable StoredRecord poll(Duration timeout) {
-        long from = System.nanoTime();
+        long from = clock.nanoTime();
         boolean late = false;
         long lateOffset = 0;
         while (true) {
@@ -98,7 +100,7 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
             if (isAtEnd()) {
                 return null;
             }
-            long left = TimeUnit.NANOSECONDS.convert(timeout) - (System.nanoTime() - from);
+            long left = TimeUnit.NANOSECONDS.convert(timeout) - (clock.nanoTime() - from);
             if (late && fetcher.nextOffset() > lateOffset) {
                 return null; // a filter can keep the node sending messages without records
             }

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
  * endpoint is not the address of a member, it is asked which node it reaches ({@link AdvertisedAddresses}).
  */
 final class MemberDiscovery {
-    private static final long TIMEOUT_SECONDS = 5;
+    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final Transport transport;
     private final Router router;
@@ -94,7 +94,7 @@ final class MemberDiscovery {
                             .channel(endpoint)
                             .newCall(
                                     ClusterServiceGrpc.getStatusMethod(),
-                                    CallOptions.DEFAULT.withDeadlineAfter(TIMEOUT_SECONDS, TimeUnit.SECONDS)),
+                                    transport.clock().withTimeout(CallOptions.DEFAULT, TIMEOUT_NANOS)),
                     StatusRequest.getDefaultInstance(),
                     new StreamObserver<StatusResponse>() {
                         @Override

@@ -30,12 +30,12 @@ final class OpenBatch {
     }
 
     /** Returns how much longer this batch waits for more records. The time runs from the first call that finds a record. */
-    long lingerNanos(AppenderOptions options) {
+    long lingerNanos(AppenderOptions options, ClientClock clock) {
         if (options.linger().isZero() || encoder.count() == 0) {
             return 0;
         }
         if (lingersUntil == null) {
-            lingersUntil = Deadline.in(options.linger());
+            lingersUntil = Deadline.in(options.linger(), clock);
         }
         return lingersUntil.remainingNanos();
     }

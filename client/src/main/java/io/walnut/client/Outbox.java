@@ -41,7 +41,7 @@ final class Outbox {
 
     /** Sends the open batch if waiting for another record would only delay it. */
     void sendIfDue() {
-        long lingerNanos = open.lingerNanos(options);
+        long lingerNanos = open.lingerNanos(options, pipeline.clock());
         if (open.isFull(options) || (lingerNanos <= 0 && pipeline.isIdle())) {
             boolean unused = sendIfRoom();
         } else if (lingerNanos > 0) {

@@ -76,7 +76,7 @@ final class PendingBatch {
     /** Waits for the acknowledgement. Must be called without the lock. */
     Appended await(String log) {
         try {
-            return future.get();
+            return deadline.clock().get(future);
         } catch (InterruptedException e) {
             WalnutException interrupted = Errors.interrupted("append to log '" + log + "'", true, e);
             interrupted.resolver = resolver;

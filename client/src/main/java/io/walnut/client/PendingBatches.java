@@ -164,7 +164,7 @@ final class PendingBatches {
     PendingBatch nextToSend() {
         PendingBatch next = unsent.poll();
         if (next != null) {
-            next.sentAtNanos = System.nanoTime();
+            next.sentAtNanos = next.deadline.clock().nanoTime();
             inFlight.add(next);
         }
         return next;
@@ -199,7 +199,7 @@ final class PendingBatches {
         PendingBatch next = inFlight.peek();
         if (next != null) {
             // Answers come one after the other, so the wait for this one only begins now.
-            next.sentAtNanos = System.nanoTime();
+            next.sentAtNanos = next.deadline.clock().nanoTime();
         }
     }
 

@@ -297,7 +297,7 @@ final class ProducerSession {
     void checkTimeouts() {
         PendingBatch oldest = pending.head();
         if (oldest != null
-                && System.nanoTime() - oldest.sentAtNanos
+                && cluster.clock().nanoTime() - oldest.sentAtNanos
                         > cluster.attemptTimeout().toNanos()) {
             AppendCall open = stream;
             String endpoint = open == null ? "?" : open.endpoint();

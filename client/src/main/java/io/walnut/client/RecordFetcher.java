@@ -27,6 +27,7 @@ final class RecordFetcher {
 
     private final String log;
     private final ClusterAccess cluster;
+    private final ClientClock clock;
     private final boolean tail;
     private final @Nullable String pinned;
     private final ReadOptions options;
@@ -77,6 +78,7 @@ final class RecordFetcher {
     RecordFetcher(String log, ReadOptions options, boolean tail, ClusterAccess cluster) {
         this.log = log;
         this.cluster = cluster;
+        this.clock = cluster.clock();
         this.tail = tail;
         this.pinned = options.endpoint().orElse(null);
         this.options = options;
@@ -142,10 +144,10 @@ final class RecordFetcher {
         Duration longest = beats ? LONGEST_SILENCE : cluster.attemptTimeout();
         long left = longest.toNanos() - (beats ? waitedNanos : silenceNanos());
         long patience = maySayNothing ? nanos : Math.min(nanos, Math.max(0, left));
-        long from = System.nanoTime();
+        long from = clock.nanoTime();
         MessageStream.Event<ReadResponse> event;
         try {
-            event = open.poll(patience);
+            event = clock.await(patience, open::poll);
         } catch (InterruptedException e) {
             throw interrupted(e);
         }
@@ -157,14 +159,14 @@ final class RecordFetcher {
                     "this client is closed; log '" + log + "' was read only up to offset " + received.next());
         }
         if (event == null) {
-            waitedNanos += System.nanoTime() - from;
+            waitedNanos += clock.nanoTime() - from;
             if (!maySayNothing && (beats ? waitedNanos : silenceNanos()) >= longest.toNanos()) {
                 failed(Errors.noAnswer(endpoint, false, longest), "");
             }
             return false;
         }
         waitedNanos = 0;
-        heardNanos = System.nanoTime();
+        heardNanos = clock.nanoTime();
         ReadResponse message = event.message();
         if (message == null) {
             streamEnded(event.failure());
@@ -186,7 +188,7 @@ final class RecordFetcher {
     }
 
     private long silenceNanos() {
-        return System.nanoTime() - heardNanos;
+        return clock.nanoTime() - heardNanos;
     }
 
     private MessageStream<?, ReadResponse> open() {
@@ -200,7 +202,7 @@ final class RecordFetcher {
         heard = false;
         beats = false;
         waitedNanos = 0;
-        heardNanos = System.nanoTime();
+        heardNanos = clock.nanoTime();
         var channel = cluster.transport().channel(endpoint);
         MessageStream<?, ReadResponse> opened = tail
                 ? MessageStream.open(channel, PageParser.in(LogServiceGrpc.getTailMethod()), tailRequest())

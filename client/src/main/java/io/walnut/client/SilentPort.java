@@ -6,6 +6,7 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 
@@ -13,30 +14,35 @@ import javax.net.ssl.SSLEngine;
 final class SilentPort {
     private static final int CONNECT_TIMEOUT_MS = 3_000;
     /** A node sends its first bytes at once, unless it is collecting garbage or its machine is busy. */
-    private static final int PATIENCE_MS = 4_000;
+    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private SilentPort() {}
 
     /** Connects and waits for the first byte. Returns false if it arrives, or if the connection fails. */
-    static boolean isAt(HostPort address, boolean tls) {
+    static boolean isAt(HostPort address, boolean tls, ClientClock clock) {
         try (Socket socket = new Socket()) {
             socket.connect(new InetSocketAddress(address.host(), address.port()), CONNECT_TIMEOUT_MS);
-            socket.setSoTimeout(PATIENCE_MS);
             if (tls) {
                 sendHello(socket);
             }
-            return isSilent(socket);
+            return clock.await(PATIENCE_NANOS, nanos -> isSilent(socket, nanos) ? null : socket) == null;
         } catch (IOException | GeneralSecurityException e) {
+            return false;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
             return false;
         }
     }
 
-    private static boolean isSilent(Socket socket) throws IOException {
+    private static boolean isSilent(Socket socket, long nanos) {
         try {
+            socket.setSoTimeout((int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(nanos))); // 0 would mean no limit
             int unused = socket.getInputStream().read();
             return false;
         } catch (SocketTimeoutException e) {
             return true;
+        } catch (IOException e) {
+            return false;
         }
     }
 

@@ -10,20 +10,19 @@ import io.grpc.Status;
 import io.grpc.stub.MetadataUtils;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The connections of a client: one for each node, opened when it is first used. Thread-safe. */
 final class Transport implements AutoCloseable {
-    private static final int SILENCE_CHECK_SECONDS = 1;
+    private static final long SILENCE_CHECK_MS = 1_000;
 
     /** For how long a call that comes after the check is told its result, instead of waiting for another check. */
     private static final long SILENCE_VALID_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -31,7 +30,8 @@ final class Transport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
 
     private final Function<String, ManagedChannel> open;
-    private final Predicate<HostPort> isSilent;
+    private final BiPredicate<HostPort, ClientClock> isSilent;
+    private final ClientClock clock;
     private final Dialer dialer;
     private final List<ClientInterceptor> interceptors;
     private final ConcurrentMap<String, ManagedChannel> channels = new ConcurrentHashMap<>();
@@ -47,14 +47,16 @@ final class Transport implements AutoCloseable {
 
     /** Creates a transport for channels that are not TCP connections, or that need no check for silent ports. */
     Transport(Function<String, ManagedChannel> open) {
-        this(open, address -> false, Dialer.PLAINTEXT, List.of());
+        this(open, (address, clock) -> false, Dialer.PLAINTEXT, List.of(), ClientClock.SYSTEM);
     }
 
     private Transport(
             Function<String, ManagedChannel> open,
-            Predicate<HostPort> isSilent,
+            BiPredicate<HostPort, ClientClock> isSilent,
             Dialer dialer,
-            List<ClientInterceptor> interceptors) {
+            List<ClientInterceptor> interceptors,
+            ClientClock clock) {
+        this.clock = clock;
         this.interceptors = interceptors;
         this.open = open;
         this.isSilent = isSilent;
@@ -62,12 +64,21 @@ final class Transport implements AutoCloseable {
     }
 
     static Transport overTcp(Dialer dialer) {
-        return new Transport(dialer::open, dialer::isSilent, dialer, List.of());
+        return new Transport(dialer::open, dialer::isSilent, dialer, List.of(), ClientClock.SYSTEM);
     }
 
     /** Returns a new transport whose calls pass through these interceptors, in their order. */
     Transport through(List<ClientInterceptor> chain) {
-        return new Transport(open, isSilent, dialer, List.copyOf(chain));
+        return new Transport(open, isSilent, dialer, List.copyOf(chain), clock);
+    }
+
+    /** Returns a new transport that uses another clock. */
+    Transport withClock(ClientClock newClock) {
+        return new Transport(open, isSilent, dialer, interceptors, newClock);
+    }
+
+    ClientClock clock() {
+        return clock;
     }
 
     /** Returns an interceptor that names the client in each call. If there are several, the last one counts. */
@@ -119,7 +130,7 @@ final class Transport implements AutoCloseable {
 
     private boolean wasJustSilent(String endpoint) {
         Long found = silent.get(endpoint);
-        return found != null && System.nanoTime() - found <= SILENCE_VALID_NANOS;
+        return found != null && clock.nanoTime() - found <= SILENCE_VALID_NANOS;
     }
 
     /** Lets the next call open a new channel if {@link #checkSilence} has shut this one down. */
@@ -164,14 +175,13 @@ final class Transport implements AutoCloseable {
     }
 
     private void checkSilenceLater(String endpoint, ManagedChannel channel) {
-        CompletableFuture.delayedExecutor(SILENCE_CHECK_SECONDS, TimeUnit.SECONDS, Runnable::run)
-                .execute(() -> {
-                    if (channel.getState(false) == ConnectivityState.CONNECTING) {
-                        Thread check = new Thread(() -> checkSilence(endpoint, channel), "walnut-client-port-check");
-                        check.setDaemon(true);
-                        check.start();
-                    }
-                });
+        clock.runLater(SILENCE_CHECK_MS, Runnable::run, () -> {
+            if (channel.getState(false) == ConnectivityState.CONNECTING) {
+                Thread check = new Thread(() -> checkSilence(endpoint, channel), "walnut-client-port-check");
+                check.setDaemon(true);
+                check.start();
+            }
+        });
     }
 
     /**
@@ -180,7 +190,7 @@ final class Transport implements AutoCloseable {
      * the reason.
      */
     private void checkSilence(String endpoint, ManagedChannel channel) {
-        boolean isSilentPort = isSilent.test(HostPort.parse(endpoint));
+        boolean isSilentPort = isSilent.test(HostPort.parse(endpoint), clock);
         if (channel.getState(false) != ConnectivityState.CONNECTING) {
             return;
         }
@@ -188,7 +198,7 @@ final class Transport implements AutoCloseable {
             checkSilenceLater(endpoint, channel);
             return;
         }
-        silent.put(endpoint, System.nanoTime());
+        silent.put(endpoint, clock.nanoTime());
         // This ends the calls that wait for the connection. None of them has been sent.
         channel.shutdownNow();
     }

@@ -41,7 +41,7 @@ final class WaitingLine {
                 if (remaining <= 0) {
                     return false;
                 }
-                long unused = turn.awaitNanos(remaining);
+                end.clock().awaitSignal(turn, remaining);
             }
             served = true;
             return true;

@@ -83,6 +83,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         private @Nullable Tls tls;
         private @Nullable Supplier<AccessToken> token;
         private @Nullable AppendTracer tracer;
+        private ClientClock clock = ClientClock.SYSTEM;
         private Supplier<Transport> transport =
                 () -> Transport.overTcp(new Dialer(tls, token == null ? null : token.get()));
         private final List<ClientInterceptor> interceptors = new ArrayList<>();
@@ -162,6 +163,11 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return interceptor(Transport.identifyingAs(id));
         }
 
+        Builder clock(ClientClock source) {
+            clock = source;
+            return this;
+        }
+
         Builder channels(Function<String, ManagedChannel> open) {
             transport = () -> new Transport(open);
             return this;
@@ -179,7 +185,8 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
 
         private Walnut build(Transport over, Runnable onClose) {
             return new Walnut(
-                    new ClusterAccess(over.through(interceptors), new Router(endpoints), deadline).withTracer(tracer),
+                    new ClusterAccess(over.through(interceptors).withClock(clock), new Router(endpoints), deadline)
+                            .withTracer(tracer),
                     onClose);
         }
 

@@ -147,7 +147,7 @@ public final class Worker implements AutoCloseable {
         try {
             Deadline round;
             do {
-                round = Deadline.in(lease.dividedBy(3));
+                round = Deadline.in(lease.dividedBy(3), ClientClock.SYSTEM);
                 try {
                     balance(round);
                 } catch (RuntimeException | Error e) {
@@ -155,7 +155,7 @@ public final class Worker implements AutoCloseable {
                 }
             } while (!closing.await(round.remainingNanos(), TimeUnit.NANOSECONDS) && !isClientClosed());
             leased.values().forEach(LeasedLog::stop);
-            Deadline end = Deadline.in(lease);
+            Deadline end = Deadline.in(lease, ClientClock.SYSTEM);
             for (LeasedLog log : leased.values()) {
                 log.awaitEnd(end);
             }

@@ -25,6 +25,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import javax.imageio.ImageIO;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -158,6 +159,7 @@ class OperatorVerbsTest {
     }
 
     @Test
+    @Tag("full") // a benchmark runs in real time
     void everyRecordIsVerifiedAlthoughAnswersGetLost() throws IOException {
         AtomicInteger count = new AtomicInteger();
         cluster.fault(request ->

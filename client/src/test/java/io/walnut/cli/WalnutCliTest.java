@@ -25,6 +25,7 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +41,9 @@ class WalnutCliTest {
     private final FakeCluster cluster = new FakeCluster(3);
 
     private String asked = "";
+
+    /** Set by tests with short deadlines, which then pass in simulated time. */
+    private boolean simulated;
 
     @AfterEach
     void close() {
@@ -65,7 +69,7 @@ class WalnutCliTest {
                     // Checked as they are, and then those of the cluster instead.
                     Walnut.Builder unused = Walnut.builder().endpoints(endpoints);
                     asked = endpoints;
-                    return cluster.client().deadline(deadline);
+                    return (simulated ? cluster.simulatedClient() : cluster.client()).deadline(deadline);
                 });
         CommandLine command = WalnutCli.commandLine(terminal);
         command.setErr(new PrintWriter(errors, true, UTF_8));
@@ -153,6 +157,7 @@ class WalnutCliTest {
         assertThat(walnut("--output", "json", "log", "describe", "log", "--output", "table")
                         .out())
                 .startsWith("name");
+        simulated = true;
         Run run = walnut("--deadline", "200ms", "read", "none");
         assertThat(run.code()).isEqualTo(ExitCode.LOG_NOT_FOUND);
         assertThat(walnut("generate-completion").out()).contains("complete");
@@ -175,6 +180,7 @@ class WalnutCliTest {
         cluster.kill("n1:7420");
         cluster.kill("n3:7420");
         cluster.cutOff("n2:7420");
+        simulated = true;
         for (String verb : List.of("read", "tail")) {
             Run run = walnut(verb, "log", "--node", "n2:7420", "--deadline", "2s");
             assertThat(run.err()).isEmpty();
@@ -210,6 +216,7 @@ class WalnutCliTest {
     void statusComesFromTheOthersIfTheFirstNodeHangs() throws IOException {
         cluster.leader("n2:7420");
         cluster.silence("n1:7420");
+        simulated = true;
         Run run =
                 walnut("--deadline", "1s", "cluster", "status", "--endpoints", cluster.endpoints(), "--output", "json");
         assertThat(new ObjectMapper().readTree(run.out()))
@@ -410,6 +417,7 @@ class WalnutCliTest {
     @Test
     void withoutAClusterTheDeadlineEndsIt() {
         cluster.close();
+        simulated = true;
         Run run = walnut("log", "ls", "--deadline", "200ms");
         assertThat(run.code()).isEqualTo(ExitCode.UNAVAILABLE);
         assertThat(run.err())
@@ -420,6 +428,7 @@ class WalnutCliTest {
     void aSentAppendWithoutAnswerIsAnUnknownOutcome() {
         walnut("log", "create", "log");
         cluster.fault(request -> Fault.SILENT);
+        simulated = true;
         Run run = walnut("a\n".getBytes(UTF_8), "append", "log", "--deadline", "300ms");
         assertThat(run.code()).isEqualTo(ExitCode.OUTCOME_UNKNOWN);
         assertThat(run.err()).contains("outcome unknown", "no line is acknowledged");
@@ -498,6 +507,7 @@ class WalnutCliTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"1", "1000"})
+    @Tag("full") // a benchmark runs in real time
     void benchHasTheFieldsThatItPromises(String inFlight) throws IOException {
         Run append = walnut(
                 "bench", "append", "--seconds", "1", "--warm-up", "0", "--in-flight", inFlight, "--output", "json");
@@ -515,6 +525,7 @@ class WalnutCliTest {
     }
 
     @Test
+    @Tag("full") // a benchmark runs in real time
     void aBenchOfWhichEveryOperationFailsIsAFailure() {
         walnut("log", "create", "bench");
         walnut("log", "seal", "bench");
@@ -525,6 +536,7 @@ class WalnutCliTest {
 
     /** Figures are printed, but a script must not take them for those of a run in which all went well. */
     @Test
+    @Tag("full") // a benchmark runs in real time
     void aBenchOfWhichSomeOperationsFailSaysSoByItsExitCode() throws IOException {
         AtomicInteger count = new AtomicInteger();
         cluster.fault(request -> count.incrementAndGet() % 50 == 49 ? Fault.INTERNAL_AFTER_APPLY : Fault.NONE);

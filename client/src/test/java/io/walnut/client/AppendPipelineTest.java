@@ -12,11 +12,11 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -26,8 +26,9 @@ class AppendPipelineTest {
     private static final String NODE = "n1:7420";
 
     private final FakeCluster cluster = new FakeCluster(1);
-    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-    private final Transport transport = new Transport(cluster::channel);
+    private final SimulatedClock clock = cluster.clock;
+    private final ScheduledExecutorService timer = clock.newTimer();
+    private final Transport transport = cluster.simulatedTransport();
     private final AppendPipeline pipeline = new AppendPipeline(
             "log",
             new ClusterAccess(transport, new Router(List.of(NODE)), Duration.ofSeconds(20)),
@@ -58,17 +59,15 @@ class AppendPipelineTest {
         AtomicInteger appends = new AtomicInteger();
         cluster.fault(request -> appends.getAndIncrement() == 0 ? Fault.DROP_AFTER_APPLY : Fault.SILENT);
         CompletableFuture<Appended> first = submit("first", Duration.ofSeconds(20));
-        while (appends.get() < 2) {
-            Thread.onSpinWait();
-        }
+        advanceUntil(() -> appends.get() >= 2);
         cluster.kill(NODE);
         cluster.fault(request -> Fault.NONE);
         CompletableFuture<Appended> second = submit("second", Duration.ofMillis(300));
         WalnutException failure = failure(second);
 
         cluster.restart(NODE);
-        assertThat(first.get(10, TimeUnit.SECONDS).firstOffset()).isZero();
-        Await.until(pipeline::isIdle);
+        assertThat(clock.get(first).firstOffset()).isZero();
+        advanceUntil(pipeline::isIdle);
         assertThat(cluster.values("log")).startsWith("first").containsOnlyOnce("first");
         if (cluster.values("log").contains("second")) {
             assertThat(failure.mayHaveBeenApplied()).isTrue();
@@ -77,7 +76,7 @@ class AppendPipelineTest {
 
     @Test
     void whatStandsBehindARefusedBatchOfUnknownOutcomeIsNotAppendedTwice() throws Exception {
-        submit("zero").get(10, TimeUnit.SECONDS);
+        clock.get(submit("zero"));
         AtomicInteger appends = new AtomicInteger();
         cluster.fault(request -> switch (appends.incrementAndGet()) {
             case 1 -> Fault.NO_ANSWER_AFTER_APPLY;
@@ -95,7 +94,7 @@ class AppendPipelineTest {
         assertThat(failure(first)).isInstanceOf(WalnutException.OutOfSequence.class);
         assertThat(failure(first).mayHaveBeenApplied()).isTrue();
         assertThat(failure(second)).isInstanceOf(WalnutException.OutcomeUnknown.class);
-        submit("after").get(10, TimeUnit.SECONDS);
+        clock.get(submit("after"));
         assertThat(cluster.values("log")).containsExactly("zero", "first", "second", "after");
     }
 
@@ -112,7 +111,7 @@ class AppendPipelineTest {
 
         assertThat(failure(first)).isInstanceOf(WalnutException.Internal.class);
         assertThat(failure(second)).isInstanceOf(WalnutException.OutcomeUnknown.class);
-        submit("after").get(10, TimeUnit.SECONDS);
+        clock.get(submit("after"));
         assertThat(cluster.values("log")).containsExactly("first", "second", "after");
     }
 
@@ -131,7 +130,7 @@ class AppendPipelineTest {
 
         assertThat(failure(first)).isInstanceOf(WalnutException.RecordTooLarge.class);
         assertThat(failure(first).mayHaveBeenApplied()).isFalse();
-        second.get(10, TimeUnit.SECONDS);
+        clock.get(second);
         assertThat(cluster.values("log")).containsExactly("second");
     }
 
@@ -147,9 +146,13 @@ class AppendPipelineTest {
         assertThat(cluster.values("log")).containsExactly("first", "second");
     }
 
-    private static WalnutException failure(CompletableFuture<Appended> future) {
-        ExecutionException failed =
-                catchThrowableOfType(ExecutionException.class, () -> future.get(10, TimeUnit.SECONDS));
+    private void advanceUntil(BooleanSupplier condition) throws InterruptedException {
+        assertThat(clock.<Boolean>await(TimeUnit.SECONDS.toNanos(10), nanos -> condition.getAsBoolean() ? true : null))
+                .isTrue();
+    }
+
+    private WalnutException failure(CompletableFuture<Appended> future) {
+        ExecutionException failed = catchThrowableOfType(ExecutionException.class, () -> clock.get(future));
         return (WalnutException) Objects.requireNonNull(failed.getCause());
     }
 
@@ -161,7 +164,7 @@ class AppendPipelineTest {
         BatchEncoder encoder = new BatchEncoder(64);
         encoder.add(Record.of(value.getBytes(UTF_8)));
         EncodedBatch batch = encoder.finish();
-        PendingBatch pending = new PendingBatch(batch, AppendCondition.NONE, Deadline.in(deadline));
+        PendingBatch pending = new PendingBatch(batch, AppendCondition.NONE, Deadline.in(deadline, clock));
         assertThat(pipeline.submit(pending)).isTrue();
         return pending.future;
     }

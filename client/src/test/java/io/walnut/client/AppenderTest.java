@@ -15,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -33,8 +32,12 @@ class AppenderTest {
             AppenderOptions.defaults().withMaxBatchesInFlight(1).withBatchBytes(40);
 
     private final FakeCluster cluster = new FakeCluster(3);
-    private final Walnut client =
-            cluster.client().deadline(Duration.ofSeconds(20)).build();
+
+    /** For tests with several threads or with futures. None of them reaches the deadline. */
+    private final Walnut client = cluster.client().deadline(Duration.ofHours(1)).build();
+
+    private final Walnut simulated =
+            cluster.simulatedClient().deadline(Duration.ofSeconds(20)).build();
 
     @BeforeEach
     void create() {
@@ -44,6 +47,7 @@ class AppenderTest {
     @AfterEach
     void close() {
         client.close();
+        simulated.close();
         cluster.close();
     }
 
@@ -52,7 +56,7 @@ class AppenderTest {
     }
 
     private void appendAll(List<String> values) {
-        try (Appender appender = client.appender("log", SMALL)) {
+        try (Appender appender = simulated.appender("log", SMALL)) {
             values.forEach(value -> appender.add(value.getBytes(UTF_8)));
             appender.flush();
             assertThat(appender.acknowledgedRecords()).isEqualTo(values.size());
@@ -83,29 +87,21 @@ class AppenderTest {
         CountDownLatch closed = new CountDownLatch(1);
         CountDownLatch added = new CountDownLatch(1);
         cluster.fault(request -> {
-            awaitUninterruptibly(added);
+            awaitQuietly(added);
             return Fault.NONE;
         });
         Appender appender = client.appender("log", AppenderOptions.defaults(), batch -> {
             acknowledged.countDown();
-            awaitUninterruptibly(closed);
+            awaitQuietly(closed);
         });
         appender.add("sent".getBytes(UTF_8));
         CompletableFuture<Appended> unsent = appender.addAsync(Record.of("unsent".getBytes(UTF_8)));
         added.countDown();
-        assertThat(acknowledged.await(10, TimeUnit.SECONDS)).isTrue();
+        acknowledged.await();
         client.close();
         closed.countDown();
-        assertThat(unsent).failsWithin(Duration.ofSeconds(5));
+        assertThatThrownBy(unsent::get).isInstanceOf(ExecutionException.class);
         assertThatThrownBy(appender::close).isInstanceOf(IllegalStateException.class);
-    }
-
-    private static void awaitUninterruptibly(CountDownLatch latch) {
-        try {
-            assertThat(latch.await(10, TimeUnit.SECONDS)).isTrue();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
     }
 
     @ParameterizedTest
@@ -169,7 +165,9 @@ class AppenderTest {
     void aNodeThatFallsSilentIsGivenUpAfterAnAttempt() {
         AtomicInteger count = new AtomicInteger();
         cluster.fault(request -> count.incrementAndGet() == 5 ? Fault.SILENT : Fault.NONE);
-        try (Walnut patient = cluster.client().deadline(Duration.ofSeconds(3)).build();
+        try (Walnut patient = cluster.simulatedClient()
+                        .deadline(Duration.ofSeconds(3))
+                        .build();
                 Appender appender = patient.appender("log", SMALL)) {
             numbers(200).forEach(value -> appender.add(value.getBytes(UTF_8)));
         }
@@ -233,7 +231,7 @@ class AppenderTest {
     }
 
     private static void assertCertainlyNotApplied(CompletableFuture<Appended> future) {
-        assertThatThrownBy(() -> future.get(10, TimeUnit.SECONDS))
+        assertThatThrownBy(() -> future.get())
                 .cause()
                 .isInstanceOfSatisfying(
                         WalnutException.class,
@@ -270,8 +268,8 @@ class AppenderTest {
         Await.until(() -> closer.getState() == Thread.State.TIMED_WAITING);
 
         closer.interrupt();
-        assertThat(thrown.get(10, TimeUnit.SECONDS)).isInstanceOf(WalnutException.Interrupted.class);
-        assertThat(catchThrowable(() -> inFlight.get(10, TimeUnit.SECONDS))).isInstanceOf(ExecutionException.class);
+        assertThat(thrown.get()).isInstanceOf(WalnutException.Interrupted.class);
+        assertThat(catchThrowable(() -> inFlight.get())).isInstanceOf(ExecutionException.class);
         full.set(false);
     }
 
@@ -282,9 +280,7 @@ class AppenderTest {
             Appender appender = client.appender("log", ONE_IN_FLIGHT);
             Blocked blocked = new Blocked(appender, new CopyOnWriteArrayList<>());
 
-            assertThat(CompletableFuture.supplyAsync(appender::settled))
-                    .succeedsWithin(Duration.ofSeconds(2))
-                    .isEqualTo(false);
+            assertThat(CompletableFuture.supplyAsync(appender::settled).get()).isFalse();
             end.accept(appender);
             assertThat(blocked.failure()).isInstanceOf(IllegalStateException.class);
             full.set(false);
@@ -312,7 +308,7 @@ class AppenderTest {
         CompletableFuture<Appended> later = appender.append(Record.of("later".getBytes(UTF_8)));
         otherAdded.countDown();
 
-        assertThat(flushed).succeedsWithin(Duration.ofSeconds(4)).isNull();
+        assertThat(flushed.get()).isNull();
         assertThat(cluster.values("log")).containsExactly("added");
         assertThat(later).isNotDone();
         appender.abort();
@@ -358,7 +354,7 @@ class AppenderTest {
         }
 
         Throwable failure() throws Exception {
-            return failure.get(5, TimeUnit.SECONDS);
+            return failure.get();
         }
     }
 
@@ -395,7 +391,8 @@ class AppenderTest {
     @Test
     void aSentBatchWithoutAnswerHasAnUnknownOutcomeAtTheDeadline() {
         cluster.fault(request -> Fault.SILENT);
-        try (Walnut hasty = cluster.client().deadline(Duration.ofMillis(400)).build()) {
+        try (Walnut hasty =
+                cluster.simulatedClient().deadline(Duration.ofMillis(400)).build()) {
             assertThatThrownBy(() -> hasty.append("log", Record.of(new byte[1])))
                     .isInstanceOfSatisfying(
                             WalnutException.OutcomeUnknown.class,
@@ -409,7 +406,8 @@ class AppenderTest {
     @Test
     void aClusterThatIsOverloadedToTheEndSaysThatNothingWasApplied() {
         cluster.fault(request -> Fault.OVERLOADED);
-        try (Walnut hasty = cluster.client().deadline(Duration.ofMillis(400)).build()) {
+        try (Walnut hasty =
+                cluster.simulatedClient().deadline(Duration.ofMillis(400)).build()) {
             assertThatThrownBy(() -> hasty.append("log", Record.of(new byte[1])))
                     .isInstanceOfSatisfying(WalnutException.Overloaded.class, failure -> {
                         assertThat(failure.mayHaveBeenApplied()).isFalse();

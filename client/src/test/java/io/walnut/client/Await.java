@@ -6,7 +6,8 @@ import java.util.concurrent.locks.LockSupport;
 
 /** Waits for a condition, not for a time. */
 public final class Await {
-    private static final Duration LIMIT = Duration.ofSeconds(10);
+    /** Only ends a test that would otherwise hang. */
+    private static final Duration LIMIT = Duration.ofMinutes(2);
 
     private Await() {}
 

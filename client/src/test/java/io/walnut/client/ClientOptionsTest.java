@@ -26,12 +26,13 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Linger, interceptors, hints to wait, and the bounds of a client. */
 class ClientOptionsTest {
     private static final Record RECORD = Record.of(new byte[10]);
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
+
     private static final AppenderOptions LINGERING = AppenderOptions.defaults().withLinger(Duration.ofMinutes(1));
 
     private final FakeCluster cluster = new FakeCluster(1);
@@ -62,14 +63,16 @@ class ClientOptionsTest {
     }
 
     @Test
-    void eachBatchIsSentWhenItsOwnLingerIsOver() {
+    void eachBatchIsSentWhenItsOwnLingerIsOver() throws Exception {
         Duration linger = Duration.ofMillis(100);
-        try (Appender appender = client.appender("log", LINGERING.withLinger(linger))) {
+        try (Walnut simulated = cluster.simulatedClient().build();
+                Appender appender = simulated.appender("log", LINGERING.withLinger(linger))) {
             appender.add(RECORD);
             appender.flush();
-            long from = System.nanoTime();
-            assertThat(appender.addAsync(RECORD)).succeedsWithin(PATIENCE);
-            assertThat(System.nanoTime() - from).isGreaterThanOrEqualTo(linger.toNanos());
+            cluster.clock.sleep(linger.toNanos() / 2); // the alarm of the first batch is still set
+            Duration from = cluster.clock.elapsed();
+            cluster.clock.get(appender.addAsync(RECORD));
+            assertThat(cluster.clock.elapsed().minus(from)).isEqualTo(linger);
         }
     }
 
@@ -90,7 +93,8 @@ class ClientOptionsTest {
                 .setRetryAfterMs(60_000)
                 .build());
         cluster.fault(request -> attempts.incrementAndGet() == 1 ? Fault.REFUSE : Fault.NONE);
-        try (Walnut hasty = cluster.client().deadline(Duration.ofSeconds(1)).build()) {
+        try (Walnut hasty =
+                cluster.simulatedClient().deadline(Duration.ofSeconds(1)).build()) {
             assertThatExceptionOfType(WalnutException.Overloaded.class)
                     .isThrownBy(() -> hasty.append("log", RECORD))
                     .satisfies(refused -> assertThat(refused.retryAfter()).hasMinutes(1));
@@ -134,10 +138,11 @@ class ClientOptionsTest {
         assertThat(calls).noneMatch(CompletableFuture::isDone);
         assertThatThrownBy(client.describeAsync("log")::join).hasCauseInstanceOf(WalnutException.Overloaded.class);
         client.close();
-        assertThat(CompletableFuture.allOf(calls)).failsWithin(PATIENCE).withThrowableOfType(ExecutionException.class);
+        assertThatThrownBy(CompletableFuture.allOf(calls)::get).isInstanceOf(ExecutionException.class);
     }
 
     @Test
+    @Tag("full") // 22,000 streams take several seconds
     void aClientThatGoesRoundManyLogsKeepsFewStreamsAndOneProducer() throws Exception {
         List<String> logs = IntStream.range(0, 20_000).mapToObj(i -> "log-" + i).toList();
         synchronized (cluster) {

@@ -54,8 +54,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -115,7 +114,9 @@ public final class FakeCluster implements AutoCloseable {
 
     private final String name = UUID.randomUUID().toString();
     private final Map<String, FakeNode> nodes = new TreeMap<>();
-    private final ExecutorService executor = Executors.newCachedThreadPool();
+    final SimulatedClock clock = new SimulatedClock();
+    private final Executor executor = clock.executor();
+    private final List<Runnable> waitingTails = new ArrayList<>();
     final Map<String, FakeLog> logs = new TreeMap<>();
     private long nextId = 1;
     private String leader = "n1:7420";
@@ -147,6 +148,26 @@ public final class FakeCluster implements AutoCloseable {
         return Walnut.builder().endpoints(endpoints()).channels(this::channel);
     }
 
+    /** Returns a builder of a client whose deadlines and pauses take no real time; see {@link SimulatedClock}. */
+    public Walnut.Builder simulatedClient() {
+        return clock.inProcess(client().channels(this::simulatedChannel));
+    }
+
+    /** Returns a transport like that of {@link #simulatedClient}. */
+    Transport simulatedTransport() {
+        return new Transport(this::simulatedChannel)
+                .through(List.of(clock.timeouts(false)))
+                .withClock(clock);
+    }
+
+    ManagedChannel simulatedChannel(String endpoint) {
+        return InProcessChannelBuilder.forName(address(endpoint))
+                .executor(executor)
+                .scheduledExecutorService(clock.newTimer())
+                .disableRetry()
+                .build();
+    }
+
     ManagedChannel channel(String endpoint) {
         return InProcessChannelBuilder.forName(address(endpoint)).disableRetry().build();
     }
@@ -158,7 +179,7 @@ public final class FakeCluster implements AutoCloseable {
 
     public synchronized void leader(String endpoint) {
         leader = endpoint;
-        notifyAll();
+        wakeTails();
     }
 
     synchronized String leader() {
@@ -210,7 +231,7 @@ public final class FakeCluster implements AutoCloseable {
     /** From now on the node hears nothing from the others, and knows it. */
     public synchronized void cutOff(String endpoint) {
         cutOff.add(endpoint);
-        notifyAll();
+        wakeTails();
     }
 
     /** The answer of the next change of a log is lost; meanwhile this happens. */
@@ -258,7 +279,11 @@ public final class FakeCluster implements AutoCloseable {
     @Override
     public void close() {
         nodes.values().forEach(FakeNode::kill);
-        executor.shutdownNow();
+    }
+
+    private synchronized void wakeTails() {
+        waitingTails.forEach(executor::execute);
+        waitingTails.clear();
     }
 
     static StatusRuntimeException error(ErrorCode code, String message) {
@@ -354,7 +379,7 @@ public final class FakeCluster implements AutoCloseable {
         log.end += count;
         producer.next = sequence + count;
         producer.accepted.put(sequence, response);
-        notifyAll();
+        wakeTails();
         return response;
     }
 
@@ -378,6 +403,7 @@ public final class FakeCluster implements AutoCloseable {
         void start() {
             try {
                 server = InProcessServerBuilder.forName(address(endpoint))
+                        .executor(executor)
                         .addService(new Logs(endpoint))
                         .addService(new Cluster(endpoint))
                         .build()
@@ -545,7 +571,7 @@ public final class FakeCluster implements AutoCloseable {
             change(client, () -> {
                 synchronized (FakeCluster.this) {
                     log(request.getName(), request.getLogId()).sealed = true;
-                    FakeCluster.this.notifyAll();
+                    wakeTails();
                 }
                 return SealLogResponse.newBuilder()
                         .setLog(info(request.getName()))
@@ -746,61 +772,65 @@ public final class FakeCluster implements AutoCloseable {
         @Override
         public void tail(TailRequest request, StreamObserver<ReadResponse> client) {
             ServerCallStreamObserver<ReadResponse> call = (ServerCallStreamObserver<ReadResponse>) client;
-            call.setOnCancelHandler(() -> {
-                synchronized (FakeCluster.this) {
-                    FakeCluster.this.notifyAll();
-                }
-            });
+            call.setOnCancelHandler(FakeCluster.this::wakeTails);
             if (!silent.contains(endpoint)) {
-                executor.execute(() -> follow(request, call));
+                executor.execute(() -> follow(request, request.getFromOffset(), call));
             }
         }
 
-        private void follow(TailRequest request, ServerCallStreamObserver<ReadResponse> client) {
-            long next = request.getFromOffset();
+        /** Sends what the log has from this offset on, and continues when the cluster changes. */
+        private void follow(TailRequest request, long offset, ServerCallStreamObserver<ReadResponse> client) {
             try {
-                while (true) {
-                    ReadResponse.Builder message;
-                    boolean last;
-                    synchronized (FakeCluster.this) {
-                        hears(request.getConsistency());
-                        FakeLog log = log(request.getLog(), request.getLogId());
-                        List<StoredBatch> batches = from(log, next);
-                        message = ReadResponse.newBuilder()
-                                .addAllBatches(batches)
-                                .setLogId(log.id)
-                                .setEndOffset(log.end)
-                                .setAtEnd(true)
-                                .setSealed(log.sealed)
-                                .setBeats(beating && request.getHeartbeatMs() > 0);
-                        next = log.end;
-                        last = log.sealed;
-                    }
-                    client.onNext(message.build());
-                    if (last) {
-                        client.onCompleted();
-                        return;
-                    }
-                    synchronized (FakeCluster.this) {
-                        while ((cutOff.contains(endpoint)
-                                        || silent.contains(endpoint)
-                                        || (log(request.getLog(), request.getLogId()).end == next
-                                                && !log(request.getLog(), request.getLogId()).sealed))
-                                && !client.isCancelled()) {
-                            hears(request.getConsistency());
-                            FakeCluster.this.wait();
-                        }
-                    }
-                    if (client.isCancelled()) {
-                        return;
+                ReadResponse message;
+                synchronized (FakeCluster.this) {
+                    hears(request.getConsistency());
+                    FakeLog log = log(request.getLog(), request.getLogId());
+                    message = ReadResponse.newBuilder()
+                            .addAllBatches(from(log, offset))
+                            .setLogId(log.id)
+                            .setEndOffset(log.end)
+                            .setAtEnd(true)
+                            .setSealed(log.sealed)
+                            .setBeats(beating && request.getHeartbeatMs() > 0)
+                            .build();
+                }
+                client.onNext(message);
+                if (message.getSealed()) {
+                    client.onCompleted();
+                } else {
+                    followIfChanged(request, message.getEndOffset(), client);
+                }
+            } catch (StatusRuntimeException e) {
+                fail(client, e);
+            }
+        }
+
+        private void followIfChanged(TailRequest request, long offset, ServerCallStreamObserver<ReadResponse> client) {
+            if (client.isCancelled()) {
+                return;
+            }
+            try {
+                synchronized (FakeCluster.this) {
+                    hears(request.getConsistency());
+                    if (cutOff.contains(endpoint) || silent.contains(endpoint) || !hasNews(request, offset)) {
+                        waitingTails.add(() -> followIfChanged(request, offset, client));
+                    } else {
+                        executor.execute(() -> follow(request, offset, client));
                     }
                 }
             } catch (StatusRuntimeException e) {
-                if (!client.isCancelled()) {
-                    client.onError(e);
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
+                fail(client, e);
+            }
+        }
+
+        private boolean hasNews(TailRequest request, long offset) {
+            FakeLog log = log(request.getLog(), request.getLogId());
+            return log.end != offset || log.sealed;
+        }
+
+        private void fail(ServerCallStreamObserver<ReadResponse> client, StatusRuntimeException failure) {
+            if (!client.isCancelled()) {
+                client.onError(failure);
             }
         }
     }

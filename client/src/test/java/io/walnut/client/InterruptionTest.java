@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.client.FakeCluster.Fault;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -20,8 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** An interrupted call must not look like an outage that is worth another attempt. */
 class InterruptionTest {
     private final FakeCluster cluster = new FakeCluster(2);
-    private final Walnut client =
-            cluster.client().deadline(Duration.ofSeconds(20)).build();
+    private final Walnut client = cluster.client().deadline(Duration.ofHours(1)).build();
 
     @AfterEach
     void close() {
@@ -97,6 +98,11 @@ class InterruptionTest {
     }
 
     private static Ended loopUntilShutDown(Runnable call) throws Exception {
+        return loopUntilShutDown(call, () -> true);
+    }
+
+    /** Repeats the call, and interrupts it once it waits and the condition holds. */
+    private static Ended loopUntilShutDown(Runnable call, BooleanSupplier condition) throws Exception {
         CompletableFuture<Thread> running = new CompletableFuture<>();
         CompletableFuture<Ended> ended = new CompletableFuture<>();
         ExecutorService executor = Executors.newSingleThreadExecutor();
@@ -113,14 +119,11 @@ class InterruptionTest {
                 }
             }
         });
-        Thread thread = running.get(10, TimeUnit.SECONDS);
-        // A call that is answered never waits for long: it is interrupted wherever it is.
-        long end = System.nanoTime() + Duration.ofMillis(200).toNanos();
-        while (thread.getState() != Thread.State.TIMED_WAITING && System.nanoTime() < end) {
-            Thread.onSpinWait();
-        }
+        Thread thread = running.get();
+        Await.until(() -> condition.getAsBoolean()
+                && Set.of(Thread.State.WAITING, Thread.State.TIMED_WAITING).contains(thread.getState()));
         executor.shutdownNow();
-        return ended.get(10, TimeUnit.SECONDS);
+        return ended.get();
     }
 
     private static void assertInterrupted(Ended ended) {
@@ -146,8 +149,12 @@ class InterruptionTest {
     @Test
     void anAppendThatIsInterruptedWhileItIsUnderWayMayBeApplied() throws Exception {
         client.createLog("log");
-        cluster.fault(request -> Fault.SILENT);
-        Ended ended = loopUntilShutDown(() -> client.append("log", Record.of(new byte[1])));
+        AtomicBoolean arrived = new AtomicBoolean();
+        cluster.fault(request -> {
+            arrived.set(true);
+            return Fault.SILENT;
+        });
+        Ended ended = loopUntilShutDown(() -> client.append("log", Record.of(new byte[1])), arrived::get);
         assertThat(ended.failure.mayHaveBeenApplied()).isTrue();
     }
 

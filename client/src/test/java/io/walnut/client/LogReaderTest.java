@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LogReaderTest {
     private final FakeCluster cluster = new FakeCluster(3);
     private final Walnut client =
-            cluster.client().deadline(Duration.ofSeconds(10)).build();
+            cluster.simulatedClient().deadline(Duration.ofSeconds(10)).build();
 
     @BeforeEach
     void create() {
@@ -158,13 +158,15 @@ class LogReaderTest {
     void aNodeThatSaysNothingIsLeftHoweverShortTheWaitsAre() {
         append(0, 2);
         cluster.silence("n1:7420");
-        long deadline = System.nanoTime() + Duration.ofSeconds(10).toNanos();
-        try (Walnut hasty = cluster.client().deadline(Duration.ofSeconds(3)).build();
+        long deadline = cluster.clock.nanoTime() + Duration.ofSeconds(10).toNanos();
+        try (Walnut hasty = cluster.simulatedClient()
+                        .deadline(Duration.ofSeconds(3))
+                        .build();
                 LogReader reader = hasty.read("log", 0);
                 LogReader tail = hasty.tail("log", 1)) {
             StoredRecord read = null;
             StoredRecord tailed = null;
-            while ((read == null || tailed == null) && System.nanoTime() < deadline) {
+            while ((read == null || tailed == null) && cluster.clock.nanoTime() < deadline) {
                 read = read == null ? reader.poll(Duration.ofMillis(10)) : read;
                 tailed = tailed == null ? tail.poll(Duration.ofMillis(10)) : tailed;
             }
@@ -193,7 +195,9 @@ class LogReaderTest {
     @ValueSource(strings = {"n1:7420", "n2:7420", "n3:7420"})
     void aReaderThatGaveUpFindsTheNodesThatAreBack(String stillDown) {
         append(0, 1);
-        try (Walnut hasty = cluster.client().deadline(Duration.ofSeconds(1)).build();
+        try (Walnut hasty = cluster.simulatedClient()
+                        .deadline(Duration.ofSeconds(1))
+                        .build();
                 LogReader reader = hasty.tail("log", 0)) {
             List<String> nodes = List.of("n1:7420", "n2:7420", "n3:7420");
             nodes.forEach(cluster::kill);
@@ -272,6 +276,7 @@ class LogReaderTest {
 
     @Test
     void closingFromAnotherThreadEndsAWaitingTail() throws Exception {
+        cluster.clock.pause();
         LogReader tail = client.tail("log", 0);
         List<Boolean> ended = new ArrayList<>();
         Thread reader = new Thread(() -> ended.add(tail.next() == null));

@@ -54,13 +54,17 @@ class OldNodeTest {
     @Test
     void aConditionIsNotIgnoredAndACursorIsNotTakenForAbsent() throws IOException {
         String name = InProcessServerBuilder.generateName();
+        SimulatedClock clock = new SimulatedClock();
         Server node = InProcessServerBuilder.forName(name)
+                .executor(clock.executor())
                 .addService(new OldNode())
                 .build()
                 .start();
-        try (Walnut walnut = Walnut.builder()
+        try (Walnut walnut = clock.inProcess(Walnut.builder())
                 .deadline(Duration.ofSeconds(2))
-                .channels(endpoint -> InProcessChannelBuilder.forName(name).build())
+                .channels(endpoint -> InProcessChannelBuilder.forName(name)
+                        .executor(clock.executor())
+                        .build())
                 .build()) {
             assertThatExceptionOfType(WalnutException.Unavailable.class)
                     .isThrownBy(() -> walnut.cursor("log", "reader"))

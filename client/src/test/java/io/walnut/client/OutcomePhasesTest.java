@@ -10,9 +10,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -43,7 +40,7 @@ class OutcomePhasesTest {
     }
 
     @Test
-    void refusedAtOnce() throws Exception {
+    void refusedAtOnce() {
         ofEachCode(code -> Fault.REFUSE, code -> detail(code, false), (code, ended) -> {
             assertThat(ended.mayBeThere()).as("%s", code).isEqualTo(UNKNOWN.contains(code));
             assertThat(ended.there).as("%s", code).isEmpty();
@@ -51,14 +48,14 @@ class OutcomePhasesTest {
     }
 
     @Test
-    void refusedByANodeThatDoesNotKnow() throws Exception {
+    void refusedByANodeThatDoesNotKnow() {
         ofEachCode(code -> Fault.REFUSE, code -> detail(code, true), (code, ended) -> {
             assertThat(ended.mayBeThere()).as("%s", code).isTrue();
         });
     }
 
     @Test
-    void refusedAfterAnAttemptWhoseAnswerWasLost() throws Exception {
+    void refusedAfterAnAttemptWhoseAnswerWasLost() {
         for (Fault first : List.of(Fault.DROP_AFTER_APPLY, Fault.DROP_BEFORE_APPLY)) {
             AtomicInteger applied = new AtomicInteger();
             ofEachCode(code -> first, code -> detail(code, false), (code, ended) -> {
@@ -88,30 +85,18 @@ class OutcomePhasesTest {
         }
     }
 
-    /** All codes at once: many of them are tried again up to the deadline. */
     private static void ofEachCode(
             Function<ErrorCode, Fault> first,
             Function<ErrorCode, ErrorDetail> refusal,
-            BiConsumer<ErrorCode, Ended> check)
-            throws Exception {
-        ExecutorService threads = Executors.newCachedThreadPool();
-        try {
-            List<? extends Future<?>> all = codes().map(code -> threads.submit(() -> {
-                        try (FakeCluster cluster = new FakeCluster(1)) {
-                            AtomicInteger attempts = new AtomicInteger();
-                            cluster.refuseWith(refusal.apply(code));
-                            cluster.fault(
-                                    request -> attempts.getAndIncrement() == 0 ? first.apply(code) : Fault.REFUSE);
-                            check.accept(code, append(cluster));
-                        }
-                    }))
-                    .toList();
-            for (Future<?> each : all) {
-                each.get();
+            BiConsumer<ErrorCode, Ended> check) {
+        codes().forEach(code -> {
+            try (FakeCluster cluster = new FakeCluster(1)) {
+                AtomicInteger attempts = new AtomicInteger();
+                cluster.refuseWith(refusal.apply(code));
+                cluster.fault(request -> attempts.getAndIncrement() == 0 ? first.apply(code) : Fault.REFUSE);
+                check.accept(code, append(cluster));
             }
-        } finally {
-            threads.shutdownNow();
-        }
+        });
     }
 
     private static Stream<ErrorCode> codes() {
@@ -128,7 +113,7 @@ class OutcomePhasesTest {
     }
 
     private static Ended append(FakeCluster cluster) {
-        try (Walnut walnut = cluster.client().deadline(DEADLINE).build()) {
+        try (Walnut walnut = cluster.simulatedClient().deadline(DEADLINE).build()) {
             try {
                 walnut.createLog(LOG);
             } catch (WalnutException e) {

@@ -16,16 +16,17 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The only endpoint is not a node's port for clients: every call says so at once, and not at its deadline. */
-@Timeout(60)
 class PortOfAnotherKindTest {
     private static final Duration DEADLINE = Duration.ofMinutes(5);
+    private static final Duration UNTIL_CHECK = Duration.ofSeconds(1);
+    private static final Duration CHECK = Duration.ofSeconds(4);
+    private static final String CHECK_THREAD = "walnut-client-port-check";
     private static final String HTTP = "HTTP/1.1 400 Bad Request\r\n\r\n";
     private static final String SSH = "SSH-2.0-OpenSSH_9.6\r\n";
     private static final String SILENCE = "";
@@ -36,53 +37,104 @@ class PortOfAnotherKindTest {
     @ValueSource(strings = {HTTP, SSH})
     void aPortThatSpeaksSomethingElse(String greeting) throws Exception {
         try (ServerSocket port = serve(greeting)) {
-            assertRefusedByEveryCall(port.getLocalPort(), allCalls(), NO_CLIENT_PORT);
+            assertRefusedByEveryCall(port.getLocalPort());
         }
     }
 
-    /** The check takes some seconds, so all calls are made at the same time. */
     @Test
     void aPortThatSaysNothing() throws Exception {
         try (ServerSocket port = serve(SILENCE)) {
-            List<CompletableFuture<Void>> calls = allCalls().stream()
-                    .map(call -> CompletableFuture.runAsync(
-                            () -> assertRefusedByEveryCall(port.getLocalPort(), List.of(call), SILENT_PORT),
-                            task -> new Thread(task).start()))
-                    .toList();
-            assertThatANodeMayHang("127.0.0.1:" + port.getLocalPort());
-            calls.forEach(CompletableFuture::join);
+            String endpoint = "127.0.0.1:" + port.getLocalPort();
+            for (Call call : allCalls()) {
+                SimulatedClock clock = new SimulatedClock();
+                clock.pause();
+                try (Walnut walnut = connect(clock, endpoint, DEADLINE)) {
+                    Future<?> refused = inBackground(() -> assertRefused(walnut, endpoint, call, SILENT_PORT));
+                    awaitCalls(clock, 1);
+                    finishCheck(clock, beginCheck(clock, UNTIL_CHECK));
+                    clock.resume();
+                    refused.get();
+                }
+            }
         }
     }
 
     /** As a call that pauses between two attempts while the port is found to be silent. */
     @Test
     void aCallAfterTheCheckOfASilentPortLearnsItsResult() throws Exception {
+        Duration deadline = Duration.ofSeconds(3);
+        SimulatedClock clock = new SimulatedClock();
+        clock.pause();
         try (ServerSocket port = serve(SILENCE);
-                Walnut walnut = Walnut.builder()
-                        .endpoints("127.0.0.1:" + port.getLocalPort())
-                        .deadline(Duration.ofSeconds(3))
-                        .build()) {
-            assertThatThrownBy(walnut::status).isInstanceOf(WalnutException.Unavailable.class);
-            Thread.sleep(3_500);
+                Walnut walnut = connect(clock, "127.0.0.1:" + port.getLocalPort(), deadline)) {
+            Future<?> first = inBackground(walnut::status);
+            awaitCalls(clock, 1);
+            Thread check = beginCheck(clock, deadline);
+            assertThatThrownBy(first::get).hasCauseInstanceOf(WalnutException.Unavailable.class);
+            finishCheck(clock, check);
+            clock.jump(Duration.ofMillis(1_500));
+
             assertThatThrownBy(walnut::status)
                     .isInstanceOf(WalnutException.InvalidRequest.class)
                     .hasMessageContaining(SILENT_PORT);
         }
     }
 
-    /** A client that has heard from a node takes another one that is silent for one that hangs. */
-    private static void assertThatANodeMayHang(String silent) throws IOException {
+    @Test
+    void aClientThatHasHeardFromANodeTakesASilentPortForANodeThatHangs() throws Exception {
         Server node = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
                 .build()
                 .start();
-        try (Walnut walnut = Walnut.connect("127.0.0.1:" + node.getPort())) {
+        SimulatedClock clock = new SimulatedClock();
+        clock.pause();
+        try (ServerSocket port = serve(SILENCE);
+                Walnut walnut = connect(clock, "127.0.0.1:" + node.getPort(), DEADLINE)) {
+            String silent = "127.0.0.1:" + port.getLocalPort();
             assertThatThrownBy(walnut::status).isInstanceOf(WalnutException.InvalidRequest.class);
-            assertThatThrownBy(() -> walnut.status(silent))
+
+            Future<?> status = inBackground(() -> walnut.status(silent));
+            awaitCalls(clock, 2);
+            finishCheck(clock, beginCheck(clock, UNTIL_CHECK));
+
+            assertThatThrownBy(status::get)
+                    .cause()
                     .isInstanceOf(WalnutException.Unavailable.class)
                     .hasMessageStartingWith(silent + SILENT_PORT);
         } finally {
             node.shutdownNow();
         }
+    }
+
+    private static Walnut connect(SimulatedClock clock, String endpoint, Duration deadline) {
+        return clock.awaitingAnswers(Walnut.builder())
+                .endpoints(endpoint)
+                .deadline(deadline)
+                .build();
+    }
+
+    private static Future<?> inBackground(Runnable call) {
+        return CompletableFuture.runAsync(call, task -> new Thread(task).start());
+    }
+
+    /** Waits for this many calls in addition to the one with which a new client asks for the members. */
+    private static void awaitCalls(SimulatedClock clock, int calls) throws Exception {
+        Await.until(() -> clock.sentCalls() > calls);
+    }
+
+    /** Lets time pass after the client has begun to connect, and returns the thread that then listens to the port. */
+    private static Thread beginCheck(SimulatedClock clock, Duration time) throws Exception {
+        Await.until(() -> {
+            if (clock.hasDelayedTask(UNTIL_CHECK)) {
+                clock.jump(time);
+            }
+            return clock.waitingThread(CHECK_THREAD).isPresent();
+        });
+        return clock.waitingThread(CHECK_THREAD).orElseThrow();
+    }
+
+    private static void finishCheck(SimulatedClock clock, Thread check) throws InterruptedException {
+        clock.jump(CHECK);
+        check.join();
     }
 
     /** As a node's port for its peers does. */
@@ -92,7 +144,7 @@ class PortOfAnotherKindTest {
                 .build()
                 .start();
         try {
-            assertRefusedByEveryCall(peers.getPort(), allCalls(), NO_CLIENT_PORT);
+            assertRefusedByEveryCall(peers.getPort());
         } finally {
             peers.shutdownNow();
         }
@@ -127,20 +179,24 @@ class PortOfAnotherKindTest {
                 (walnut, endpoint) -> walnut.status());
     }
 
-    private static void assertRefusedByEveryCall(int port, List<Call> calls, String message) {
+    private static void assertRefusedByEveryCall(int port) {
         String endpoint = "127.0.0.1:" + port;
-        try (Walnut walnut =
-                Walnut.builder().endpoints(endpoint).deadline(DEADLINE).build()) {
-            for (Call call : calls) {
-                ThrowingCallable it = () -> call.on(walnut, endpoint);
-                assertThatThrownBy(it)
-                        .hasMessageStartingWith(endpoint + message)
-                        .isInstanceOfSatisfying(WalnutException.InvalidRequest.class, failure -> {
-                            assertThat(failure.retryable()).isFalse();
-                            assertThat(failure.mayHaveBeenApplied()).isFalse();
-                        });
-            }
+        try (Walnut walnut = connect(new SimulatedClock(), endpoint, DEADLINE)) {
+            allCalls().forEach(call -> assertRefused(walnut, endpoint, call, NO_CLIENT_PORT));
         }
+    }
+
+    private static void assertRefused(Walnut walnut, String endpoint, Call call, String message) {
+        Duration from = Duration.ofNanos(walnut.cluster.clock().nanoTime());
+        assertThatThrownBy(() -> call.on(walnut, endpoint))
+                .hasMessageStartingWith(endpoint + message)
+                .isInstanceOfSatisfying(WalnutException.InvalidRequest.class, failure -> {
+                    assertThat(failure.retryable()).isFalse();
+                    assertThat(failure.mayHaveBeenApplied()).isFalse();
+                });
+        assertThat(Duration.ofNanos(walnut.cluster.clock().nanoTime()).minus(from))
+                .as("simulated time until the failure")
+                .isLessThan(Duration.ofSeconds(6));
     }
 
     /** With another endpoint beside it the call goes on there. */

@@ -18,7 +18,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the client refuses by itself: there is no node, so nothing here can have been sent. */
 class RequestChecksTest {
-    private final Walnut walnut = Walnut.builder()
+    private final Walnut walnut = new SimulatedClock()
+            .awaitingAnswers(Walnut.builder())
             .endpoints("n1:7420")
             .channels(endpoint -> InProcessChannelBuilder.forName("no node").build())
             .deadline(Duration.ofMillis(300))

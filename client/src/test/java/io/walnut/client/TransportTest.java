@@ -9,6 +9,7 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -21,6 +22,7 @@ class TransportTest {
     /** A node that takes connections and never says a word, as one that loses power just then. */
     @Test
     @EnabledOnOs(OS.LINUX)
+    @Tag("full") // reads /proc
     void aConnectionToANodeThatNeverSpeaksIsAskedForWithinSeconds() throws Exception {
         try (ServerSocket mute = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             ManagedChannel channel = Dialer.PLAINTEXT.open("127.0.0.1:" + mute.getLocalPort());

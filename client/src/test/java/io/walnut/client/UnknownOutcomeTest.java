@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class UnknownOutcomeTest {
     private final FakeCluster cluster = new FakeCluster(1);
     private final Walnut client =
-            cluster.client().deadline(Duration.ofMillis(400)).build();
+            cluster.simulatedClient().deadline(Duration.ofMillis(400)).build();
 
     @BeforeEach
     void create() {
@@ -85,7 +85,7 @@ class UnknownOutcomeTest {
                 .setCode(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE)
                 .build());
         cluster.fault(request -> attempts.incrementAndGet() == 1 ? Fault.LATE : Fault.REFUSE);
-        try (Walnut patient = cluster.client().build()) {
+        try (Walnut patient = cluster.simulatedClient().build()) {
             Appender failing = patient.appender("log");
             failing.add("late".getBytes(UTF_8));
             Await.until(() -> attempts.get() == 1);

@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Test;
 /** What is said when no node can serve. */
 class UnreachableTest {
     private static Walnut client(String endpoints) {
-        return Walnut.builder()
+        return new SimulatedClock()
+                .awaitingAnswers(Walnut.builder())
                 .endpoints(endpoints)
                 .deadline(Duration.ofSeconds(1))
                 .build();
@@ -65,7 +66,9 @@ class UnreachableTest {
     @Test
     void aNodeThatKnowsNoLeaderIsSaidToKnowNone() {
         try (FakeCluster cluster = new FakeCluster(2);
-                Walnut walnut = cluster.client().deadline(Duration.ofSeconds(1)).build()) {
+                Walnut walnut = cluster.simulatedClient()
+                        .deadline(Duration.ofSeconds(1))
+                        .build()) {
             cluster.leader("");
             cluster.kill("n2:7420");
             assertThatThrownBy(() -> walnut.createLog("log"))
@@ -77,7 +80,9 @@ class UnreachableTest {
     @Test
     void aNodeThatHangsLeavesTimeForAnotherEvenIfTheDeadlineIsShort() {
         try (FakeCluster cluster = new FakeCluster(2);
-                Walnut walnut = cluster.client().deadline(Duration.ofSeconds(1)).build()) {
+                Walnut walnut = cluster.simulatedClient()
+                        .deadline(Duration.ofSeconds(1))
+                        .build()) {
             cluster.leader("n2:7420");
             cluster.silence("n1:7420");
             assertThat(walnut.createLog("log").name()).isEqualTo("log");
@@ -98,7 +103,7 @@ class UnreachableTest {
             server.setDaemon(true);
             server.start();
             String endpoint = "127.0.0.1:" + http.getLocalPort();
-            try (Walnut walnut = Walnut.connect(endpoint)) {
+            try (Walnut walnut = client(endpoint)) {
                 assertThatThrownBy(() -> walnut.describe("log"))
                         .isInstanceOf(WalnutException.InvalidRequest.class)
                         .hasMessage(endpoint + " is not a client port (7420 by default)");

@@ -28,8 +28,7 @@ class WaitingLineTest {
             Set.of(Thread.State.WAITING, Thread.State.TIMED_WAITING, Thread.State.TERMINATED);
 
     private final FakeCluster cluster = new FakeCluster(1);
-    private final Walnut client =
-            cluster.client().deadline(Duration.ofMinutes(1)).build();
+    private final Walnut client = cluster.client().deadline(Duration.ofHours(1)).build();
     private final List<Thread> threads = new ArrayList<>();
 
     @BeforeEach

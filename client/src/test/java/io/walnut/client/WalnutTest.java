@@ -17,7 +17,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
@@ -25,8 +24,7 @@ import org.junit.jupiter.api.Test;
 
 class WalnutTest {
     private final FakeCluster cluster = new FakeCluster(3);
-    private final Walnut client =
-            cluster.client().deadline(Duration.ofSeconds(10)).build();
+    private final Walnut client = cluster.client().deadline(Duration.ofHours(1)).build();
 
     @AfterEach
     void close() {
@@ -165,7 +163,8 @@ class WalnutTest {
         for (String node : List.of("n1:7420", "n2:7420", "n3:7420")) {
             cluster.kill(node);
         }
-        try (Walnut hasty = cluster.client().deadline(Duration.ofMillis(300)).build()) {
+        try (Walnut hasty =
+                cluster.simulatedClient().deadline(Duration.ofMillis(300)).build()) {
             assertThatThrownBy(() -> hasty.createLog("log"))
                     .isInstanceOfSatisfying(WalnutException.Unavailable.class, failure -> {
                         assertThat(failure.retryable()).isTrue();
@@ -184,7 +183,7 @@ class WalnutTest {
         try (Walnut one = Walnut.builder()
                 .endpoints("n1:7420")
                 .channels(cluster::channel)
-                .deadline(Duration.ofSeconds(10))
+                .deadline(Duration.ofHours(1))
                 .build()) {
             one.createLog("log");
             Await.until(() -> one.knownNodes() == 3);
@@ -198,15 +197,14 @@ class WalnutTest {
     void aLeaderAddressThatCannotBeUsedEndsNoCallButByItsDeadline() {
         client.createLog("log");
         cluster.leader("walnut_1:7420");
-        try (Walnut hasty = Walnut.builder()
-                .endpoints(cluster.endpoints())
+        try (Walnut hasty = cluster.simulatedClient()
                 .deadline(Duration.ofSeconds(1))
                 .channels(endpoint ->
-                        endpoint.startsWith("n") ? cluster.channel(endpoint) : Dialer.PLAINTEXT.open(endpoint))
+                        endpoint.startsWith("n") ? cluster.simulatedChannel(endpoint) : Dialer.PLAINTEXT.open(endpoint))
                 .build()) {
             for (int i = 0; i < 2; i++) {
                 CompletableFuture<Appended> future = hasty.appendAsync("log", Record.of(new byte[1]));
-                assertThatThrownBy(() -> future.get(10, TimeUnit.SECONDS))
+                assertThatThrownBy(() -> cluster.clock.get(future))
                         .hasCauseInstanceOf(WalnutException.Unavailable.class);
                 assertThatThrownBy(() -> hasty.createLog("other")).isInstanceOf(WalnutException.Unavailable.class);
             }
