@@ -10,6 +10,7 @@ import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.io.StorageFullException;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -36,7 +37,8 @@ class CloseWhileOthersWorkTest {
     @Test
     void aListenerThatClosesAPoisonedLogWaitsForTheBackground() throws Exception {
         CountDownLatch listing = new CountDownLatch(1);
-        CountDownLatch closing = new CountDownLatch(1);
+        CompletableFuture<Thread> closer = new CompletableFuture<>();
+        CompletableFuture<Boolean> listedWhenClosed = new CompletableFuture<>();
         AtomicBoolean held = new AtomicBoolean();
         AtomicBoolean listed = new AtomicBoolean();
         var storage = new ForwardingStorage(disk) {
@@ -46,14 +48,14 @@ class CloseWhileOthersWorkTest {
                         && Thread.currentThread().getName().equals("wal-background")) {
                     held.set(true);
                     listing.countDown();
-                    await(closing);
-                    pause();
+                    Logs.await(
+                            "the close waits or has returned",
+                            () -> listedWhenClosed.isDone() || (closer.isDone() && awaitsAnExecutor(closer.join())));
                     listed.set(true);
                 }
                 return super.create(name);
             }
         };
-        CompletableFuture<Boolean> listedWhenClosed = new CompletableFuture<>();
         Wal wal = Wal.open(storage, Logs.threads());
         wal.addDurableListener(new DurableListener() {
             @Override
@@ -61,7 +63,7 @@ class CloseWhileOthersWorkTest {
 
             @Override
             public void onPoisoned(WalException cause) {
-                closing.countDown();
+                closer.complete(Thread.currentThread());
                 assertThatThrownBy(wal::close).isInstanceOf(WalPoisonedException.class);
                 listedWhenClosed.complete(listed.get());
             }
@@ -81,12 +83,9 @@ class CloseWhileOthersWorkTest {
         assertThat(listedWhenClosed.get(20, TimeUnit.SECONDS)).isTrue();
     }
 
-    private static void pause() throws IOException {
-        try {
-            Thread.sleep(200); // for a close that does not wait to return
-        } catch (InterruptedException e) {
-            throw new IOException(e);
-        }
+    private static boolean awaitsAnExecutor(Thread thread) {
+        return Arrays.stream(thread.getStackTrace())
+                .anyMatch(frame -> frame.getMethodName().equals("awaitTermination"));
     }
 
     @Test

@@ -16,6 +16,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -63,14 +64,23 @@ class SeveralInFlightTest {
 
     private static CompletableFuture<Long> append(Wal wal, String record) {
         CompletableFuture<Long> appended = new CompletableFuture<>();
-        Thread.ofPlatform().start(() -> {
+        Thread _ = startAppend(wal, record, appended);
+        return appended;
+    }
+
+    private static Thread startAppend(Wal wal, String record, CompletableFuture<Long> appended) {
+        return Thread.ofPlatform().start(() -> {
             try {
                 appended.complete(wal.append(Logs.batch(record)));
             } catch (WalException e) {
                 appended.completeExceptionally(e);
             }
         });
-        return appended;
+    }
+
+    private static boolean isParkedOnGroup(Thread thread) {
+        Object blocker = LockSupport.getBlocker(thread);
+        return blocker != null && blocker.getClass().getSimpleName().equals("Group");
     }
 
     /** 0 is durable, 1 is held back, 2 has come to the disk. */
@@ -177,9 +187,11 @@ class SeveralInFlightTest {
         CompletableFuture<Void> gate = storage.hold(1);
         CompletableFuture<Long> last = append(wal, large);
         Logs.await("the last that has room is under way", () -> storage.writes.get() == 2);
-        CompletableFuture<Long> next = append(wal, large);
+        CompletableFuture<Long> next = new CompletableFuture<>();
+        Thread appender = startAppend(wal, large, next);
         Logs.await("the next has its LSN", () -> wal.endLsn() == 3);
-        TimeUnit.MILLISECONDS.sleep(50);
+        // An appender parks on its group only after it has written all that it may.
+        Logs.await("the next waits for its group", () -> isParkedOnGroup(appender) || storage.writes.get() > 2);
         assertThat(storage.writes.get()).isEqualTo(2);
 
         gate.complete(null);

@@ -66,7 +66,7 @@ class DeposedLeaderTest {
         long acknowledged = append(second, "acknowledged");
         CompletableFuture<Long> read = cluster.node(leader).readBarrier();
 
-        assertIsNotOlder(read, acknowledged);
+        assertIsNotOlder(leader, read, acknowledged);
     }
 
     @Test
@@ -84,7 +84,7 @@ class DeposedLeaderTest {
         gate.release();
 
         assertThat(earlier.get(10, TimeUnit.SECONDS)).isBetween(before, acknowledged - 1);
-        assertIsNotOlder(read, acknowledged);
+        assertIsNotOlder(leader, read, acknowledged);
     }
 
     @Test
@@ -107,7 +107,7 @@ class DeposedLeaderTest {
         gate.release();
         await("the first entry committed", () -> cluster.node(second).isReadyLeader() || read.isDone());
 
-        assertIsNotOlder(read, acknowledged);
+        assertIsNotOlder(second, read, acknowledged);
     }
 
     /** It asks the leader, and a leader that is not ready has nothing to tell. */
@@ -129,10 +129,15 @@ class DeposedLeaderTest {
         assertThat(cluster.node(third).readBarrier().get(10, TimeUnit.SECONDS)).isPositive();
     }
 
-    private void assertIsNotOlder(CompletableFuture<Long> read, long acknowledged) throws Exception {
-        // What it may be answered with wrongly, it is answered with at once.
-        TimeUnit.MILLISECONDS.sleep(300);
+    /** Lets the read end while the member is cut off, and then checks a read during which it hears from the others again. */
+    private void assertIsNotOlder(String deposed, CompletableFuture<Long> read, long acknowledged) throws Exception {
+        assertFailsOrSees(read, acknowledged);
+        CompletableFuture<Long> next = cluster.node(deposed).readBarrier();
         gate.heal();
+        assertFailsOrSees(next, acknowledged);
+    }
+
+    private static void assertFailsOrSees(CompletableFuture<Long> read, long acknowledged) throws Exception {
         try {
             assertThat(read.get(30, TimeUnit.SECONDS)).isGreaterThanOrEqualTo(acknowledged);
         } catch (ExecutionException e) {

@@ -178,6 +178,21 @@ public class FileChannelStorageTest extends StorageContract {
             interrupts.join();
             Thread.interrupted();
         }
+
+        // Those interrupts would hide a lost one, so now there is one at a time: before a sync, and then among syncs.
+        for (int i = 0; i < 20; i++) {
+            syncs.interrupt();
+            storage.syncDirectory();
+            storage.syncOutside(temporary);
+            assertThat(Thread.interrupted()).as("an interrupt before the syncs").isTrue();
+
+            CompletableFuture<Void> interrupt = CompletableFuture.runAsync(syncs::interrupt);
+            do {
+                storage.syncDirectory();
+                storage.syncOutside(temporary);
+            } while (!interrupt.isDone());
+            assertThat(Thread.interrupted()).as("an interrupt during the syncs").isTrue();
+        }
     }
 
     /** It closes the channel that both read by: each gets back what it was. */
