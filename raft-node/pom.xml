@@ -339,10 +339,12 @@
               <argLine>${surefire.jvm.args} -Djava.util.concurrent.ForkJoinPool.common.parallelism=4</argLine>
               <reuseForks>false</reuseForks>
               <forkedProcessTimeoutInSeconds>1200</forkedProcessTimeoutInSeconds>
-              <testFailureIgnore>true</testFailureIgnore>
               <reportsDirectory>${project.build.directory}/ratis-suites-${walnut.ratis.log}</reportsDirectory>
               <systemPropertyVariables>
                 <walnut.ratis.log>${walnut.ratis.log}</walnut.ratis.log>
+                <!-- Skips the tests that cannot pass. Any other failure fails the build. -->
+                <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
+                <junit.jupiter.extensions.autodetection.include>*.KnownRatisDifferences</junit.jupiter.extensions.autodetection.include>
               </systemPropertyVariables>
             </configuration>
           </plugin>

@@ -39,14 +39,17 @@ public final class SuiteLog {
 
     /** Must run before anything loads the classes that are rewritten. */
     public static void rewrite() {
-        boolean ourTransport = "ours".equals(System.getProperty(SuiteTransport.PROPERTY, System.getProperty(PROPERTY)));
-        if (ourTransport) {
+        if (usesOurTransport()) {
             rewriteFactory();
         }
         rewriteInitRaftLog();
         if (WITHOUT_DATA.equals(System.getProperty(PROPERTY))) {
             rewriteData();
         }
+    }
+
+    public static boolean usesOurTransport() {
+        return "ours".equals(System.getProperty(SuiteTransport.PROPERTY, System.getProperty(PROPERTY)));
     }
 
     private static void rewriteInitRaftLog() {
