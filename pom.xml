@@ -5,7 +5,7 @@
 
   <groupId>io.walnut</groupId>
   <artifactId>walnut</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
   <name>Walnut</name>
   <description>A replicated, durable log for services.</description>
@@ -28,6 +28,8 @@
   </modules>
 
   <properties>
+    <!-- The version of Walnut. A release sets it on the command line: CONTRIBUTING.md -->
+    <revision>0.1.0-SNAPSHOT</revision>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
@@ -35,6 +37,8 @@
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <!-- Packages to leave out of it, separated by colons. -->
     <internal.packages/>
+    <!-- The fonts would add 4 MB to each jar. -->
+    <javadoc.option>--no-fonts</javadoc.option>
 
     <archunit.version>1.5.0</archunit.version>
     <asciitable.version>1.12.1</asciitable.version>
@@ -422,6 +426,7 @@
             <outputName>sbom.cdx</outputName>
             <outputReactorProjects>false</outputReactorProjects>
             <skipAttach>true</skipAttach>
+            <skipNotDeployed>false</skipNotDeployed>
           </configuration>
         </plugin>
         <plugin>
@@ -495,11 +500,40 @@
       </plugins>
     </pluginManagement>
     <plugins>
+      <!-- Gives each artifact a POM with literal versions and without a parent. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>flatten-maven-plugin</artifactId>
+        <!-- Later versions need a newer Maven than 3.8. -->
+        <version>1.8.0</version>
+        <configuration>
+          <flattenMode>oss</flattenMode>
+          <outputDirectory>${project.build.directory}</outputDirectory>
+          <flattenedPomFilename>flattened-pom.xml</flattenedPomFilename>
+        </configuration>
+        <executions>
+          <execution>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>flatten</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- No artifact refers to this POM, so it is not published. -->
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-deploy-plugin</artifactId>
+        <inherited>false</inherited>
+        <configuration>
+          <skip>true</skip>
+        </configuration>
+      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-toolchains-plugin</artifactId>
         <executions>
-          <!-- Off for this POM only, which is installed together with the client. -->
+          <!-- Off for this POM only, which is built together with the client. -->
           <execution>
             <inherited>false</inherited>
             <phase>none</phase>
@@ -580,8 +614,33 @@
     <profile>
       <!-- Adds sources, Javadoc, the SBOM and the archive: CONTRIBUTING.md -->
       <id>release</id>
+      <modules>
+        <module>deploy/archive</module>
+      </modules>
       <build>
         <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>version</id>
+                <inherited>false</inherited>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <requireProperty>
+                      <property>project.version</property>
+                      <regex>\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?</regex>
+                      <regexMessage>The version is "${revision}", but Helm needs a semantic version. Use one like -Drevision=1.2.3 or -Drevision=1.2.3-rc.1.</regexMessage>
+                    </requireProperty>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-source-plugin</artifactId>
@@ -604,6 +663,7 @@
               <!-- The class path, although the jars have module names. -->
               <legacyMode>true</legacyMode>
               <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
+              <additionalOptions>${javadoc.option}</additionalOptions>
               <excludePackageNames>${internal.packages}</excludePackageNames>
             </configuration>
             <executions>

@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.walnut</groupId>
     <artifactId>walnut</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
   </parent>
 
   <artifactId>walnut-chaos-tests</artifactId>
@@ -100,6 +100,35 @@
                 <argument>mkdir -p target/classes/META-INF/walnut; git describe --always --dirty --abbrev=12 --exclude '*' &gt;target/classes/META-INF/walnut/commit 2&gt;/dev/null || true</argument>
               </arguments>
               <workingDirectory>${project.basedir}</workingDirectory>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-clean-plugin</artifactId>
+        <executions>
+          <!-- Scripts expect one directory target/walnut-*, also after a build with another version. -->
+          <execution>
+            <id>other-versions</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>clean</goal>
+            </goals>
+            <configuration>
+              <excludeDefaultDirectories>true</excludeDefaultDirectories>
+              <filesets>
+                <fileset>
+                  <directory>${project.build.directory}</directory>
+                  <includes>
+                    <include>walnut-*/**</include>
+                  </includes>
+                  <excludes>
+                    <exclude>walnut-chaos-${project.version}/**</exclude>
+                    <exclude>*.jar</exclude>
+                  </excludes>
+                </fileset>
+              </filesets>
             </configuration>
           </execution>
         </executions>

@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.walnut</groupId>
     <artifactId>walnut</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
   </parent>
 
   <artifactId>walnut-client</artifactId>
@@ -41,6 +41,11 @@
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
+    </dependency>
+    <!-- Only gRPC uses it. Without this entry, a service would get gRPC's version, which has a security advisory. -->
+    <dependency>
+      <groupId>com.google.guava</groupId>
+      <artifactId>guava</artifactId>
     </dependency>
     <!-- Only OpenTelemetryTracer needs it, and a program that uses that class has it already. -->
     <dependency>
@@ -218,6 +223,7 @@
         <jdk>!25</jdk>
       </activation>
       <properties>
+        <javadoc.option/>
         <surefire.jvm.args>-Xmx1g</surefire.jvm.args>
       </properties>
       <build>

@@ -6,12 +6,17 @@
   <parent>
     <groupId>io.walnut</groupId>
     <artifactId>walnut</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
   </parent>
 
   <artifactId>walnut-deploy</artifactId>
   <name>Walnut deployment</name>
-  <description>Distribution archive, image, Compose file, Helm chart.</description>
+  <description>Distribution directory, image, Compose file, Helm chart.</description>
+
+  <properties>
+    <distribution>${project.build.directory}/walnut-${project.version}</distribution>
+    <maven.deploy.skip>true</maven.deploy.skip>
+  </properties>
 
   <dependencies>
     <dependency>
@@ -57,11 +62,43 @@
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-clean-plugin</artifactId>
+        <executions>
+          <!-- Scripts expect one directory target/walnut-*, also after a build with another version. -->
+          <execution>
+            <id>other-versions</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>clean</goal>
+            </goals>
+            <configuration>
+              <excludeDefaultDirectories>true</excludeDefaultDirectories>
+              <filesets>
+                <fileset>
+                  <directory>${project.build.directory}</directory>
+                  <includes>
+                    <include>walnut-*/**</include>
+                  </includes>
+                  <excludes>
+                    <exclude>walnut-${project.version}/**</exclude>
+                    <exclude>*.jar</exclude>
+                    <exclude>*.tar.gz*</exclude>
+                  </excludes>
+                </fileset>
+              </filesets>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-assembly-plugin</artifactId>
         <configuration>
+          <descriptors>
+            <descriptor>src/assembly/distribution.xml</descriptor>
+          </descriptors>
           <finalName>walnut-${project.version}</finalName>
           <appendAssemblyId>false</appendAssemblyId>
-          <tarLongFileMode>posix</tarLongFileMode>
           <attach>false</attach>
         </configuration>
         <executions>
@@ -71,11 +108,6 @@
             <goals>
               <goal>single</goal>
             </goals>
-            <configuration>
-              <descriptors>
-                <descriptor>src/assembly/distribution.xml</descriptor>
-              </descriptors>
-            </configuration>
           </execution>
         </executions>
       </plugin>
@@ -84,36 +116,42 @@
 
   <profiles>
     <profile>
+      <!-- Completes the distribution directory, which deploy/archive then packs. -->
       <id>release</id>
       <build>
         <plugins>
-          <!-- Before the assemblies, which pack the SBOM. -->
           <plugin>
             <groupId>org.cyclonedx</groupId>
             <artifactId>cyclonedx-maven-plugin</artifactId>
             <executions>
               <execution>
-                <phase>process-classes</phase>
+                <phase>package</phase>
                 <goals>
                   <goal>makeBom</goal>
                 </goals>
+                <configuration>
+                  <outputDirectory>${distribution}</outputDirectory>
+                </configuration>
               </execution>
             </executions>
           </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-assembly-plugin</artifactId>
+            <artifactId>maven-antrun-plugin</artifactId>
+            <version>3.1.0</version>
             <executions>
+              <!-- Not by filtering, because the chart in the checkout must be valid as it is. -->
               <execution>
-                <id>archive</id>
+                <id>chart-version</id>
                 <phase>package</phase>
                 <goals>
-                  <goal>single</goal>
+                  <goal>run</goal>
                 </goals>
                 <configuration>
-                  <descriptors>
-                    <descriptor>src/assembly/archive.xml</descriptor>
-                  </descriptors>
+                  <target>
+                    <replaceregexp file="${distribution}/deploy/helm/walnut/Chart.yaml" byline="true" encoding="UTF-8"
+                        match="^(version|appVersion): .*" replace="\1: ${project.version}"/>
+                  </target>
                 </configuration>
               </execution>
             </executions>

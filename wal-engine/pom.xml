@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.walnut</groupId>
     <artifactId>walnut</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>${revision}</version>
   </parent>
 
   <artifactId>walnut-wal-engine</artifactId>

@@ -1,6 +1,6 @@
 <component xmlns="http://maven.apache.org/ASSEMBLY-COMPONENT/2.2.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
            xsi:schemaLocation="http://maven.apache.org/ASSEMBLY-COMPONENT/2.2.0 https://maven.apache.org/xsd/component-2.2.0.xsd">
-  <!-- bin/walnut, lib/*.jar, share/, README.md, docs/, to whose pages messages refer, and the chart with the alerts and the dashboard. -->
+  <!-- The docs, the chart, the .proto files and the examples keep their paths, so that the links and commands in the docs work. -->
   <fileSets>
     <fileSet>
       <directory>src/distribution</directory>
@@ -23,13 +23,20 @@
         <include>SECURITY.md</include>
         <include>docs/**</include>
         <include>deploy/helm/walnut/**</include>
+        <include>client/src/main/proto/**</include>
+        <include>client/examples/**</include>
       </includes>
+      <!-- What running the examples leaves behind. -->
+      <excludes>
+        <exclude>client/examples/node/node_modules/**</exclude>
+        <exclude>client/examples/python/walnut/**</exclude>
+        <exclude>client/examples/*/walnut-local/**</exclude>
+      </excludes>
     </fileSet>
     <fileSet>
       <directory>${project.build.directory}</directory>
       <outputDirectory>/</outputDirectory>
       <includes>
-        <include>sbom.cdx.json</include>
         <include>share/**</include>
       </includes>
     </fileSet>

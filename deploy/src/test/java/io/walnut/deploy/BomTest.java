@@ -2,6 +2,8 @@ package io.walnut.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import javax.xml.xpath.XPathExpressionException;
@@ -10,7 +12,7 @@ import javax.xml.xpath.XPathNodes;
 import org.junit.jupiter.api.Test;
 import org.xml.sax.InputSource;
 
-/** The BOM has no parent, so Maven does not keep it in step with the other modules. */
+/** Maven does not keep the BOM, which has no parent, or the chart in step with the other modules. */
 class BomTest {
     @Test
     void theBomHasEveryLibraryInTheVersionOfTheProject() throws Exception {
@@ -23,6 +25,13 @@ class BomTest {
         assertThat(texts("client/bom", "dependencyManagement/dependencies/dependency/artifactId"))
                 .containsExactlyInAnyOrderElementsOf(libraries);
         assertThat(texts("client/bom", "version")).hasSize(1).isEqualTo(texts(".", "version"));
+        assertThat(texts("client/bom", "properties/revision")).hasSize(1).isEqualTo(texts(".", "properties/revision"));
+    }
+
+    @Test
+    void theChartInTheCheckoutNamesTheVersionOfTheProject() throws Exception {
+        assertThat(Files.readAllLines(Path.of("helm/walnut/Chart.yaml")))
+                .contains("appVersion: " + texts(".", "properties/revision").getFirst());
     }
 
     private static List<String> texts(String module, String path) throws XPathExpressionException {

@@ -1,0 +1,272 @@
+package io.walnut.deploy.archive;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.abort;
+
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ArchiveTest {
+    private static final Path CHECKOUT = Path.of("../..");
+    private static final Path ARCHIVE = Path.of(property("walnut.archive"));
+    private static final String VERSION = property("walnut.version");
+    private static final Path JAVA_25 = Path.of(property("java.home"));
+
+    @TempDir
+    static Path directory;
+
+    private static Path home;
+
+    @BeforeAll
+    static void unpack() throws Exception {
+        run(JAVA_25, "tar", "xzf", ARCHIVE);
+        home = directory.resolve("walnut-" + VERSION);
+    }
+
+    @Test
+    void theProgramTheChartAndTheSbomHaveTheVersionOfTheRelease() throws Exception {
+        assertThat(run(JAVA_25, home.resolve("bin/walnut"), "--version")).isEqualTo("walnut " + VERSION + "\n");
+        assertThat(filesIn(home.resolve("lib")))
+                .filteredOn(name -> name.startsWith("walnut"))
+                .containsExactlyInAnyOrder(
+                        "walnut-client-" + VERSION + ".jar",
+                        "walnut-raft-node-" + VERSION + ".jar",
+                        "walnut-wal-engine-" + VERSION + ".jar");
+        assertThat(Files.readAllLines(home.resolve("deploy/helm/walnut/Chart.yaml")))
+                .contains("version: " + VERSION, "appVersion: " + VERSION);
+        assertThat(home.resolve("sbom.cdx.json")).content().contains("io.walnut/walnut-raft-node@" + VERSION);
+    }
+
+    @Test
+    void theChecksumFileMatchesTheArchive() throws Exception {
+        byte[] digest = MessageDigest.getInstance("SHA-256").digest(Files.readAllBytes(ARCHIVE));
+
+        assertThat(Path.of(ARCHIVE + ".sha256"))
+                .hasContent(HexFormat.of().formatHex(digest) + "  " + ARCHIVE.getFileName());
+    }
+
+    @Test
+    void theProtocolAndTheExamplesAreIncluded() throws Exception {
+        assertThat(filesIn(home.resolve("client/src/main/proto")))
+                .contains("walnut/v1/log_service.proto")
+                .isEqualTo(filesIn(CHECKOUT.resolve("client/src/main/proto")));
+        assertThat(filesIn(home.resolve("client/examples")))
+                .contains("node/example.js", "orders/OrderService.java", "python/example.py")
+                .noneMatch(name -> name.contains("node_modules"));
+        assertThat(home.resolve("client/examples/orders/run")).isExecutable();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "walnut-client, io/walnut/client/Walnut",
+        "walnut-spring-boot-starter, io/walnut/spring/WalnutCustomizer",
+        "walnut-testcontainers, io/walnut/testcontainers/WalnutContainer",
+        "walnut-wal-engine, io/walnut/wal/Wal"
+    })
+    void eachLibraryHasClassesSourcesAndJavadoc(String artifact, String type) throws Exception {
+        assertThat(entries(artifact(artifact, ".jar"))).contains(type + ".class");
+        assertThat(entries(artifact(artifact, "-sources.jar"))).contains(type + ".java");
+        assertThat(entries(artifact(artifact, "-javadoc.jar"))).contains(type + ".html");
+    }
+
+    @Test
+    void thePomsNeedNoParentAndNoProperty() throws Exception {
+        Path repository = home.resolve("maven-repository");
+
+        assertThat(filesIn(repository))
+                .filteredOn(name -> name.endsWith(".pom"))
+                .hasSize(5)
+                .allSatisfy(name -> assertThat(repository.resolve(name))
+                        .content()
+                        .contains("<version>" + VERSION + "</version>")
+                        .doesNotContain("${", "<parent>"));
+    }
+
+    @Test
+    void aServiceBuildsAgainstTheArchiveOnJava17AndAppendsARecord() throws Exception {
+        Path jdk17 = jdk17();
+        Path java17 = jdk17.resolve("bin/java");
+        Path service = directory.resolve("service");
+        Path localRepository = localRepositoryWithoutWalnut();
+        run(jdk17, "cp", "-R", Path.of("src/test/service").toAbsolutePath(), service);
+        run(
+                jdk17,
+                Path.of(property("maven.home"), "bin/mvn"),
+                "--batch-mode",
+                "--strict-checksums",
+                "--file=" + service.resolve("pom.xml"),
+                "-Dmaven.repo.local=" + localRepository,
+                "-Dwalnut.home=" + home,
+                "-Dwalnut.version=" + VERSION,
+                "test-compile",
+                "dependency:copy-dependencies");
+        run(jdk17, "rm", "-r", localRepository); // JUnit would print a warning for each link
+        assertThat(filesIn(service.resolve("target/dependency")))
+                .as("Guava, which gRPC asks for in a version that the build bans")
+                .filteredOn(name -> name.startsWith("guava-"))
+                .hasSize(1)
+                .isSubsetOf(filesIn(home.resolve("lib")));
+
+        int[] ports = freePorts();
+        String endpoint = "127.0.0.1:" + ports[0];
+        Process node = startNode(ports[0], ports[1], ports[2]);
+        try {
+            // The client retries until the node is ready.
+            run(
+                    jdk17,
+                    java17,
+                    "-cp",
+                    service + "/target/classes:" + service + "/target/dependency/*",
+                    "com.example.GreetingService",
+                    "--walnut.endpoints=" + endpoint,
+                    "--walnut.deadline=3m");
+
+            String records = run(
+                    jdk17,
+                    java17,
+                    "-cp",
+                    home + "/lib/*",
+                    "io.walnut.cli.WalnutCli",
+                    "--endpoints=" + endpoint,
+                    "read",
+                    "greetings");
+            assertThat(records).isEqualTo("Hello from Java 17\n");
+        } finally {
+            node.destroyForcibly().waitFor();
+        }
+    }
+
+    /** Links to the libraries that Maven has downloaded already, except Walnut's, which a developer may have installed. */
+    private static Path localRepositoryWithoutWalnut() throws IOException {
+        Path original = Path.of(property("localRepository"));
+        Path copy = directory.resolve("local-repository");
+        linkAllBut("io", original, copy);
+        linkAllBut("walnut", original.resolve("io"), copy.resolve("io"));
+        return copy;
+    }
+
+    private static void linkAllBut(String name, Path from, Path to) throws IOException {
+        Files.createDirectory(to);
+        try (Stream<Path> entries = Files.list(from)) {
+            for (Path entry : entries.filter(each -> !each.endsWith(name)).toList()) {
+                Files.createSymbolicLink(to.resolve(entry.getFileName()), entry);
+            }
+        }
+    }
+
+    private static Path jdk17() throws IOException {
+        List<Path> candidates = new ArrayList<>();
+        String named = System.getProperty("walnut.jdk17");
+        if (named != null) {
+            candidates.add(Path.of(named));
+        } else if (Files.isDirectory(Path.of("/usr/lib/jvm"))) {
+            try (Stream<Path> installed = Files.list(Path.of("/usr/lib/jvm"))) {
+                installed.sorted().forEach(candidates::add);
+            }
+        }
+        for (Path jdk : candidates) {
+            if (Files.exists(jdk.resolve("bin/javac"))
+                    && Files.readString(jdk.resolve("release")).contains("JAVA_VERSION=\"17")) {
+                return jdk;
+            }
+        }
+        String missing = "no JDK 17 among " + candidates + "; install one, or name it with -Dwalnut.jdk17=DIRECTORY";
+        if (named != null || Boolean.getBoolean("walnut.require-tools")) {
+            throw new AssertionError(missing);
+        }
+        return abort(missing);
+    }
+
+    private static int[] freePorts() throws IOException {
+        try (var first = new ServerSocket(0);
+                var second = new ServerSocket(0);
+                var third = new ServerSocket(0)) {
+            return new int[] {first.getLocalPort(), second.getLocalPort(), third.getLocalPort()};
+        }
+    }
+
+    private static Process startNode(int clientPort, int peerPort, int httpPort) throws IOException {
+        ProcessBuilder node = command(JAVA_25, home.resolve("bin/walnut"), "server");
+        node.environment()
+                .putAll(Map.of(
+                        "WALNUT_NODE_ID", "n1",
+                        "WALNUT_CLUSTER_ID", "release",
+                        "WALNUT_NODE_BIND_HOST", "127.0.0.1",
+                        "WALNUT_DATA_DIR", directory + "/data",
+                        "WALNUT_PEERS", "n1=127.0.0.1:" + peerPort + ":" + clientPort,
+                        "WALNUT_CLIENT_PORT", "" + clientPort,
+                        "WALNUT_PEER_PORT", "" + peerPort,
+                        "WALNUT_HTTP_PORT", "" + httpPort,
+                        "WALNUT_TLS_ALLOW_PLAINTEXT", "true"));
+        return node.redirectErrorStream(true)
+                .redirectOutput(Path.of("target/node.log").toFile())
+                .start();
+    }
+
+    /** Returns the standard output of a program, which must succeed. */
+    private static String run(Path javaHome, Object... arguments) throws Exception {
+        Path out = Files.createTempFile(directory, "out", "");
+        Path err = Files.createTempFile(directory, "err", "");
+        ProcessBuilder command = command(javaHome, arguments);
+        Process process =
+                command.redirectOutput(out.toFile()).redirectError(err.toFile()).start();
+        try {
+            if (!process.waitFor(4, TimeUnit.MINUTES) || process.exitValue() != 0) {
+                throw new AssertionError(
+                        command.command() + " failed or did not end\n" + Files.readString(out) + Files.readString(err));
+            }
+            return Files.readString(out);
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    private static ProcessBuilder command(Path javaHome, Object... arguments) {
+        var command =
+                new ProcessBuilder(Stream.of(arguments).map(Object::toString).toList());
+        command.environment().put("JAVA_HOME", javaHome.toString());
+        // The options of the outer Maven may be ones that Java 17 does not know.
+        command.environment().put("MAVEN_OPTS", "-XX:TieredStopAtLevel=1");
+        return command.directory(directory.toFile());
+    }
+
+    private static Path artifact(String id, String suffix) {
+        return home.resolve("maven-repository/io/walnut", id, VERSION, id + "-" + VERSION + suffix);
+    }
+
+    private static List<String> entries(Path jar) throws IOException {
+        try (var zip = new ZipFile(jar.toFile())) {
+            return zip.stream().map(ZipEntry::getName).toList();
+        }
+    }
+
+    private static List<String> filesIn(Path root) throws IOException {
+        try (Stream<Path> files = Files.walk(root)) {
+            return files.filter(Files::isRegularFile)
+                    .map(file -> root.relativize(file).toString())
+                    .sorted()
+                    .toList();
+        }
+    }
+
+    private static String property(String name) {
+        return Objects.requireNonNull(System.getProperty(name), name + " is not set; run `mvn verify -Prelease`");
+    }
+}
