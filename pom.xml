@@ -79,9 +79,16 @@
     <!-- Trimmed: what thousands of logs have given back would stay with the process, gigabytes of it. -->
     <surefire.jvm.args>-Xmx1g -XX:TrimNativeHeapInterval=5000 --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading</surefire.jvm.args>
 
-    <!-- Slow suites carry a JUnit tag and run in a profile of their own; docs/TESTING.md has the list. -->
-    <excludedTestTags>slow,ratis,kubernetes</excludedTestTags>
+    <!-- Tests with these JUnit tags run in the profile 'full', and those with the others in profiles of their own: docs/TESTING.md -->
+    <fullTestTags>full | process | container | namespace | lincheck | jazzer</fullTestTags>
+    <otherTestTags>slow | ratis | kubernetes</otherTestTags>
+    <excludedTestTags>${fullTestTags} | ${otherTestTags}</excludedTestTags>
     <includedTestTags>any() | none()</includedTestTags>
+    <!-- When the tests that need a JVM of their own for an agent run. All of them belong to 'full'. -->
+    <agentTests.phase>none</agentTests.phase>
+    <!-- Failures and totals are printed. What the tests log goes to target/surefire-reports. -->
+    <surefire.printSummary>false</surefire.printSummary>
+    <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <!-- No test waits for ever: a hanging one fails with the stacks of all threads. -->
     <testTimeout>5 m</testTimeout>
     <!-- For test JVMs that run much code briefly: the optimising compiler would cost them more time than it saves. -->
@@ -445,36 +452,10 @@
             <compilerArgs>
               <arg>-Xlint:all,-processing,-classfile,-path</arg>
               <arg>-Werror</arg>
-              <arg>-XDcompilePolicy=simple</arg>
-              <arg>--should-stop=ifError=FLOW</arg>
-              <arg>-Xplugin:ErrorProne ${errorprone.args}</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-              <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-              <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-              <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-              <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
               <!-- The compiler ends before the optimizing JIT compiler pays off. -->
               <arg>-J-XX:TieredStopAtLevel=1</arg>
               <arg>-J-XX:+UseSerialGC</arg>
             </compilerArgs>
-            <annotationProcessorPaths>
-              <path>
-                <groupId>com.google.errorprone</groupId>
-                <artifactId>error_prone_core</artifactId>
-                <version>${errorprone.version}</version>
-              </path>
-              <path>
-                <groupId>com.uber.nullaway</groupId>
-                <artifactId>nullaway</artifactId>
-                <version>${nullaway.version}</version>
-              </path>
-            </annotationProcessorPaths>
           </configuration>
         </plugin>
         <plugin>
@@ -612,6 +593,111 @@
       </build>
     </profile>
     <profile>
+      <!-- Error Prone and NullAway, which take most of the compiler's time. They see only what is compiled, so start clean. -->
+      <id>lint</id>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <compilerArgs combine.children="append">
+                  <arg>-XDcompilePolicy=simple</arg>
+                  <arg>--should-stop=ifError=FLOW</arg>
+                  <arg>-Xplugin:ErrorProne ${errorprone.args}</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+                  <arg>-J--sun-misc-unsafe-memory-access=allow</arg>
+                </compilerArgs>
+                <annotationProcessorPaths>
+                  <path>
+                    <groupId>com.google.errorprone</groupId>
+                    <artifactId>error_prone_core</artifactId>
+                    <version>${errorprone.version}</version>
+                  </path>
+                  <path>
+                    <groupId>com.uber.nullaway</groupId>
+                    <artifactId>nullaway</artifactId>
+                    <version>${nullaway.version}</version>
+                  </path>
+                </annotationProcessorPaths>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+    <profile>
+      <!-- Adds the tests that take long or need more than a JDK: docs/TESTING.md -->
+      <id>full</id>
+      <properties>
+        <excludedTestTags>${otherTestTags}</excludedTestTags>
+        <agentTests.phase>test</agentTests.phase>
+        <surefire.printSummary>true</surefire.printSummary>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Only the tests that 'full' adds, on what 'mvn verify' has just built. It builds nothing, so .ci/run can run it twice at once. -->
+      <id>full-only</id>
+      <properties>
+        <includedTestTags>${fullTestTags}</includedTestTags>
+        <excludedTestTags>${otherTestTags}</excludedTestTags>
+        <agentTests.phase>test</agentTests.phase>
+        <surefire.printSummary>true</surefire.printSummary>
+        <assembly.skipAssembly>true</assembly.skipAssembly>
+        <enforcer.skip>true</enforcer.skip>
+        <exec.skip>true</exec.skip>
+        <maven.antrun.skip>true</maven.antrun.skip>
+        <protobuf.skip>true</protobuf.skip>
+        <spotless.check.skip>true</spotless.check.skip>
+      </properties>
+      <build>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <configuration>
+                <skipMain>true</skipMain>
+                <skip>true</skip>
+              </configuration>
+            </plugin>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-resources-plugin</artifactId>
+              <configuration>
+                <skip>true</skip>
+              </configuration>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
+    <profile>
+      <!-- A test that is named runs whether or not it belongs to 'full', and its output is shown. -->
+      <id>named-tests</id>
+      <activation>
+        <property>
+          <name>test</name>
+        </property>
+      </activation>
+      <properties>
+        <excludedTestTags>${otherTestTags}</excludedTestTags>
+        <agentTests.phase>test</agentTests.phase>
+        <surefire.printSummary>true</surefire.printSummary>
+        <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
+      </properties>
+    </profile>
+    <profile>
       <!-- Adds sources, Javadoc, the SBOM and the archive: CONTRIBUTING.md -->
       <id>release</id>
       <modules>
@@ -688,6 +774,9 @@
       <id>slow</id>
       <properties>
         <includedTestTags>slow</includedTestTags>
+        <agentTests.phase>test</agentTests.phase>
+        <surefire.printSummary>true</surefire.printSummary>
+        <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excludedTestTags>none</excludedTestTags>
         <testTimeout>2 h</testTimeout>
         <surefire.brief.args/>
@@ -699,6 +788,8 @@
       <id>kubernetes</id>
       <properties>
         <includedTestTags>kubernetes</includedTestTags>
+        <surefire.printSummary>true</surefire.printSummary>
+        <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excludedTestTags>none</excludedTestTags>
       </properties>
     </profile>
@@ -707,6 +798,7 @@
       <id>ratis-suites</id>
       <properties>
         <includedTestTags>ratis</includedTestTags>
+        <surefire.printSummary>true</surefire.printSummary>
         <testTimeout>2 h</testTimeout>
         <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>

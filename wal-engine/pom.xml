@@ -96,6 +96,7 @@
           <!-- The agents of these two rewrite every class that their JVM loads: none but their own. -->
           <execution>
             <id>jazzer</id>
+            <phase>${agentTests.phase}</phase>
             <goals>
               <goal>test</goal>
             </goals>
@@ -105,6 +106,7 @@
           </execution>
           <execution>
             <id>lincheck</id>
+            <phase>${agentTests.phase}</phase>
             <goals>
               <goal>test</goal>
             </goals>

@@ -17,12 +17,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The gate's check for advisories, against a mock of OSV's {@code POST /v1/querybatch}. */
+@Tag("full")
 class AdvisoriesTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String NOT_CHECKED = "2 DEPENDENCIES WERE NOT CHECKED";

@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,6 +61,7 @@ class ChartOptionsTest {
     }
 
     @Test
+    @Tag("full")
     void theHookChecksTheRolloutExactlyWhenThePodsChange() throws Exception {
         Path chart = chartWithoutHookAnnotations();
         JsonNode installed =

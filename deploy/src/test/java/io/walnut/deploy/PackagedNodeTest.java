@@ -20,6 +20,7 @@ import io.walnut.node.Node;
 import io.walnut.node.certs.DevAuthority;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.pem.Pem;
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -31,11 +32,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Starts a node on each configuration that we ship. Only its paths, ports and members are replaced. */
+@Tag("full")
 class PackagedNodeTest {
     private final Map<String, String> variables = new HashMap<>();
 
@@ -143,10 +145,7 @@ class PackagedNodeTest {
                 }
             }
         }
-        String missing = "THIS TEST NEEDS a Java from 17 to 24 under " + installed;
-        assertThat(System.getenv("CI")).as(missing).isNotEqualTo("true");
-        System.err.println("\n*** " + missing + "\n");
-        return Assumptions.abort(missing);
+        return Prerequisites.missing("this test needs a Java from 17 to 24 under " + installed);
     }
 
     private static Shell.Ended client(Path javaHome, int port, String... arguments) throws Exception {

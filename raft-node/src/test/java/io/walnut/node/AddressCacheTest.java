@@ -10,11 +10,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine.Command;
 
 /** In a process of its own, since a JVM reads these settings once. The system's resolver is replaced by a hosts file. */
+@Tag("full")
 class AddressCacheTest {
     private static final String NAME = "walnut-1.example";
 

@@ -6,10 +6,12 @@ import io.walnut.node.raft.health.Alarm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The alert rules on invented series. {@link MonitoringTest} runs them on those of a cluster. */
+@Tag("full")
 class AlertRulesTest {
     private static final Path CASES = Path.of("src/test/resources/alerts.test.yaml");
 

@@ -44,6 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * <p>A case names the {@link Stage} of n1, n2 and n3. A {@code *} means that the record is damaged there, and {@code **} that its
  * neighbour is damaged too. With {@code running}, the bits flip while n1 leads and n2 follows, and n3 starts afterwards.
  */
+@Tag("full")
 class DamageCombinationsTest {
     private static MemberDirectories directories;
 

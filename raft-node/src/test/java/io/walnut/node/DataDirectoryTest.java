@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.wal.io.OtherProcess;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -46,6 +47,7 @@ class DataDirectoryTest {
     }
 
     @Test
+    @Tag("full")
     void directoryThatCannotBeMadeIsNamed() {
         // Nobody makes directories there, root included.
         assertThatThrownBy(() -> DataDirectory.open(Path.of("/proc/walnut")))

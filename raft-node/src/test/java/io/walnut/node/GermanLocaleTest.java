@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
-import static org.assertj.core.api.Assertions.fail;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
@@ -12,6 +11,7 @@ import ch.qos.logback.core.AppenderBase;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.wal.Batch;
+import io.walnut.wal.Prerequisites;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalStorageFullException;
@@ -32,8 +32,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -42,6 +42,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 /** Runs JVMs without the launcher in a German locale, in which the C library translates the texts of errors. */
+@Tag("full")
 class GermanLocaleTest {
     private static final String NATIVE_ACCESS = "--enable-native-access=ALL-UNNAMED";
 
@@ -51,12 +52,12 @@ class GermanLocaleTest {
     @TempDir
     Path directory;
 
-    @BeforeAll
-    static void compileTheLocale() throws Exception {
+    @BeforeEach
+    void compileTheLocale() throws Exception {
         // Not UTF-8, so that the test also notices a text that is decoded wrongly.
         require(
                 "the locale de_DE and glibc's translations",
-                "localedef -i de_DE -f ISO-8859-15 \"$0/de_DE\""
+                "{ [ -d \"$0/de_DE\" ] || localedef -i de_DE -f ISO-8859-15 \"$0/de_DE\"; }"
                         + " && LOCPATH=$0 LC_ALL=de_DE LANGUAGE= cat \"$0/missing\" 2>&1 | grep -a 'nicht gefunden'");
     }
 
@@ -246,19 +247,14 @@ class GermanLocaleTest {
         return text;
     }
 
-    /** Skips the test with a message if the shell command fails, or fails it where {@code CI=true}. */
+    /** Skips the test with a message if the shell command fails. */
     private static void require(String what, String check) throws Exception {
         Process process = new ProcessBuilder("sh", "-c", check, locales.toString())
                 .redirectErrorStream(true)
                 .start();
         String output = new String(process.getInputStream().readAllBytes(), UTF_8);
         if (process.waitFor() != 0) {
-            String text = "THIS TEST NEEDS " + what + ": " + output;
-            if ("true".equals(System.getenv("CI"))) {
-                fail(text);
-            }
-            System.err.println("\n*** " + text + "\n");
-            Assumptions.abort(text);
+            Prerequisites.missing("this test needs " + what + ": " + output);
         }
     }
 }

@@ -13,11 +13,13 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import picocli.CommandLine;
 
 /** The command line as a whole. */
+@Tag("full")
 class MainTest {
     @Test
     void theCommandIsFoundBehindEveryGlobalOption() {

@@ -46,6 +46,7 @@ import java.util.zip.CRC32C;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -224,6 +225,7 @@ class NodeTest {
     }
 
     @Test
+    @Tag("full")
     void orderlyStopOfTheLeaderGivesLeadershipAwayAndLosesNothing() throws Exception {
         createLog();
         String first = leader();

@@ -8,11 +8,13 @@ import java.io.BufferedReader;
 import java.nio.file.Path;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
 /** In a process of its own, because it ends the process. */
+@Tag("full")
 class OutputWatchTest {
     private static final long SECONDS = 60;
 

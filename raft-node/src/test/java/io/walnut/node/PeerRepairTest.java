@@ -31,6 +31,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Records 0 to 19 of the log are covered by a snapshot, records 20 to 39 are not. */
+@Tag("full")
 class PeerRepairTest {
     private static final String LOG = "a";
 

@@ -2,12 +2,12 @@ package io.walnut.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assertions.fail;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import io.walnut.node.local.FreePorts;
+import io.walnut.wal.Prerequisites;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -20,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Assumptions;
 
 /** A real Prometheus on loopback that scrapes some nodes and evaluates the alert rules. */
 final class Prometheus implements AutoCloseable {
@@ -119,16 +118,11 @@ final class Prometheus implements AutoCloseable {
         }
     }
 
-    /** Without the program, skips the test aloud, or fails it where {@code CI=true}. */
+    /** Without the program, skips the test. */
     private static String program(String name) {
         if (Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
                 .noneMatch(directory -> Files.isExecutable(Path.of(directory, name)))) {
-            String text = "THE ALERT RULES AND THE DASHBOARD ARE NOT CHECKED: " + name + " is not on the PATH";
-            if ("true".equals(System.getenv("CI"))) {
-                fail(text);
-            }
-            System.err.println("\n*** " + text + "\n");
-            Assumptions.abort(text);
+            Prerequisites.missing("the alert rules and the dashboard are not checked: " + name + " is not on the PATH");
         }
         return name;
     }

@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * All nodes share the clock of this process, so the test changes what the followers report. If they report a year less, then
  * whichever node leads is a year ahead of the others.
  */
+@Tag("full")
 class WrongClockTest {
     private static final Duration YEAR = Duration.ofDays(365);
     private static final int STATE_VERSION = 7422;

@@ -18,6 +18,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -239,6 +240,7 @@ class WalTest {
     }
 
     @Test
+    @Tag("full")
     void aDirectoryThatCannotBeMadeIsToldWithItsReason() {
         Path system = Path.of("/proc");
         Path within = system.resolve("walnut");

@@ -33,7 +33,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,9 +53,15 @@ class NamespaceClusterTest {
     private static NamespaceCluster cluster;
     private static final Map<String, DatagramSocket> sockets = new LinkedHashMap<>();
 
-    @BeforeAll
-    static void make() throws Exception {
-        NamespacesNeeded.check();
+    @BeforeEach
+    void makeOnce() throws Exception {
+        if (cluster == null) {
+            NamespacesNeeded.check();
+            make();
+        }
+    }
+
+    private static void make() throws Exception {
         cluster = NamespaceCluster.create(scratch.resolve("cluster"), 3);
         for (Node node : cluster.nodes()) {
             sockets.put(node.id(), open(node, () -> new DatagramSocket(PORT, address(node.id()))));
@@ -76,7 +82,9 @@ class NamespaceClusterTest {
 
     @AfterEach
     void heal() throws Exception {
-        cluster.set(Map.of());
+        if (cluster != null) {
+            cluster.set(Map.of());
+        }
     }
 
     private static <T> T open(Node node, Callable<T> call) throws Exception {

@@ -1,7 +1,6 @@
 package io.walnut.chaos.container;
 
-import static org.assertj.core.api.Assertions.fail;
-
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -9,7 +8,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Assumptions;
 
 /** The Docker engine of this machine, by its command line, and the image built with it. */
 final class DockerEngine {
@@ -22,19 +20,14 @@ final class DockerEngine {
 
     private DockerEngine() {}
 
-    /** Builds the image once. Without an engine it skips the test with a message, or fails it if {@code CI=true}. */
+    /** Builds the image once. Without an engine it skips the test with a message. */
     static synchronized void require() throws IOException, InterruptedException {
         if (built) {
             return;
         }
         Optional<String> missing = missing();
         if (missing.isPresent()) {
-            String message = "THE CONTAINER TESTS CANNOT RUN: " + missing.get();
-            if ("true".equals(System.getenv("CI"))) {
-                fail(message);
-            }
-            System.err.println("\n*** " + message + "\n");
-            Assumptions.abort(message);
+            Prerequisites.missing("the container tests cannot run: " + missing.get());
         }
         buildImage();
         built = true;

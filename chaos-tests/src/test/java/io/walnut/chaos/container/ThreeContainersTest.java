@@ -16,7 +16,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -28,8 +28,8 @@ class ThreeContainersTest {
     private static final int RECORDS_PER_STEP = 5_000;
     private static final Duration DEADLINE = Duration.ofSeconds(60);
 
-    @BeforeAll
-    static void needsADockerEngine() throws Exception {
+    @BeforeEach
+    void needsADockerEngine() throws Exception {
         DockerEngine.require();
     }
 

@@ -2,7 +2,6 @@ package io.walnut.chaos.example;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
 
 import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.network.Network;
@@ -11,6 +10,7 @@ import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,8 +19,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assumptions;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,8 +34,8 @@ class OtherLanguagesTest {
 
     private final List<Process> processes = new ArrayList<>();
 
-    @BeforeAll
-    static void needsBothLanguages() throws Exception {
+    @BeforeEach
+    void needsBothLanguages() throws Exception {
         String script = """
                 cd ../client/src/main/proto && protoc --python_out="$1" walnut/v1/*.proto &&
                 "$0" -c 'import grpc, crc32c, google.protobuf' &&
@@ -47,13 +46,8 @@ class OtherLanguagesTest {
                 .start();
         String output = new String(check.getInputStream().readAllBytes(), UTF_8);
         if (check.waitFor() != 0) {
-            String message =
-                    "THE EXAMPLES IN OTHER LANGUAGES CANNOT RUN; docs/PROTOCOL.md says what to install: " + output;
-            if ("true".equals(System.getenv("CI"))) {
-                fail(message);
-            }
-            System.err.println("\n*** " + message + "\n");
-            Assumptions.abort(message);
+            Prerequisites.missing(
+                    "the examples in other languages cannot run; docs/PROTOCOL.md says what to install: " + output);
         }
     }
 

@@ -2,7 +2,6 @@ package io.walnut.chaos.process;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.Clocks;
@@ -16,6 +15,7 @@ import io.walnut.client.Alarms;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,9 +44,9 @@ class ClockTest {
     @Test
     void aRunningClusterGoesByTheClocksThatAreSet() throws Exception {
         try (Cluster cluster = new ProcessCluster(directory.resolve("cluster"), 3)) {
-            assumeTrue(
-                    cluster.ability(Clocks.class).isPresent() || "true".equals(System.getenv("CI")),
-                    "THE TEST ON CLOCKS CANNOT RUN: it takes Linux and a C compiler 'cc'");
+            if (cluster.ability(Clocks.class).isEmpty()) {
+                Prerequisites.missing("the test on clocks cannot run: it takes Linux and a C compiler 'cc'");
+            }
             cluster.startAll();
             cluster.awaitReady(READY);
             try (Walnut walnut = Walnut.builder().endpoints(cluster.endpoints()).build()) {

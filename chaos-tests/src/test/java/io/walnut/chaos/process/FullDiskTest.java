@@ -23,7 +23,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -47,9 +46,6 @@ class FullDiskTest {
     private static final Duration LIMIT = Duration.ofSeconds(90);
 
     @TempDir
-    static Path scratch;
-
-    @TempDir
     Path directory;
 
     private final Map<String, SmallDisk> disks = new LinkedHashMap<>();
@@ -57,13 +53,9 @@ class FullDiskTest {
     private LocalCluster cluster;
     private Walnut walnut;
 
-    @BeforeAll
-    static void needsMounting() throws Exception {
-        SmallDisk.needsMounting(scratch);
-    }
-
     @BeforeEach
-    void start() throws Exception {
+    void start(@TempDir Path scratch) throws Exception {
+        SmallDisk.needsMounting(scratch);
         cluster = LocalCluster.create(
                 directory.resolve("cluster"),
                 LocalCluster.Settings.ofNodes(3).heap("256m").with("wal.segment-size", "16MiB"));
@@ -79,6 +71,9 @@ class FullDiskTest {
 
     @AfterEach
     void stop() throws Exception {
+        if (cluster == null) {
+            return;
+        }
         walnut.close();
         cluster.close();
         for (SmallDisk disk : disks.values()) {

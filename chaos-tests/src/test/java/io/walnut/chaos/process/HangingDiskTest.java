@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,9 +39,6 @@ class HangingDiskTest {
     private static final Duration RECOVERY = Duration.ofSeconds(5);
 
     @TempDir
-    static Path scratch;
-
-    @TempDir
     Path directory;
 
     private final Map<String, LoopDisk> disks = new LinkedHashMap<>();
@@ -50,13 +46,9 @@ class HangingDiskTest {
     private LocalCluster cluster;
     private Walnut walnut;
 
-    @BeforeAll
-    static void needsMounting() {
-        LoopDisk.needsMounting(scratch);
-    }
-
     @BeforeEach
-    void start() throws Exception {
+    void start(@TempDir Path scratch) throws Exception {
+        LoopDisk.needsMounting(scratch);
         cluster = LocalCluster.create(
                 directory.resolve("cluster"),
                 LocalCluster.Settings.ofNodes(3).heap("256m").with("wal.segment-size", "16MiB"));
@@ -74,6 +66,9 @@ class HangingDiskTest {
 
     @AfterEach
     void stop() throws Exception {
+        if (cluster == null) {
+            return;
+        }
         for (LoopDisk disk : disks.values()) {
             disk.thaw(); // nobody could end a process that waits for it
         }

@@ -1,13 +1,11 @@
 package io.walnut.chaos.process;
 
-import static org.assertj.core.api.Assertions.fail;
-
 import io.walnut.chaos.cluster.Commands;
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.Assumptions;
 
 /** A file system in a file, which can be frozen: whoever writes to it waits until it is thawed. Takes root and a loop device. */
 final class LoopDisk implements AutoCloseable {
@@ -20,17 +18,12 @@ final class LoopDisk implements AutoCloseable {
         this.mountPoint = mountPoint;
     }
 
-    /** Skips the test aloud where nothing can be mounted, and fails it where {@code CI=true}. */
+    /** Skips the test where nothing can be mounted. */
     static void needsMounting(Path scratch) {
         try (LoopDisk disk = mount(scratch.resolve("image"), Files.createDirectories(scratch.resolve("may-mount")))) {
             disk.freeze();
         } catch (IOException e) {
-            String missing = "THE TESTS OF HANGING DISKS CANNOT RUN: " + e.getMessage();
-            if ("true".equals(System.getenv("CI"))) {
-                fail(missing);
-            }
-            System.err.println("\n*** " + missing + "\n");
-            Assumptions.abort(missing);
+            Prerequisites.missing("the tests of hanging disks cannot run: " + e.getMessage());
         }
     }
 

@@ -1,12 +1,10 @@
 package io.walnut.chaos.process;
 
-import static org.assertj.core.api.Assertions.fail;
-
 import io.walnut.chaos.cluster.Commands;
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.Assumptions;
 
 /** A file system of its own, in memory and as small as a test wants it. Mounting takes root. */
 final class SmallDisk implements AutoCloseable {
@@ -16,20 +14,16 @@ final class SmallDisk implements AutoCloseable {
         this.mountPoint = mountPoint;
     }
 
-    /** Skips the test aloud where nothing can be mounted, and fails it where {@code CI=true}. */
+    /** Skips the test where nothing can be mounted. */
     static void needsMounting(Path scratch) throws IOException {
         String missing;
         try (SmallDisk disk = mount(Files.createDirectories(scratch.resolve("may-mount")), "size=1m")) {
             Files.writeString(disk.mountPoint.resolve("file"), "content");
             return;
         } catch (IOException e) {
-            missing = "THE TESTS OF FULL AND READ-ONLY DISKS CANNOT RUN: " + e.getMessage();
+            missing = "the tests of full and read-only disks cannot run: " + e.getMessage();
         }
-        if ("true".equals(System.getenv("CI"))) {
-            fail(missing);
-        }
-        System.err.println("\n*** " + missing + "\n");
-        Assumptions.abort(missing);
+        Prerequisites.missing(missing);
     }
 
     /** Mounts over a directory that exists; {@code options} as of {@code mount -o}. */

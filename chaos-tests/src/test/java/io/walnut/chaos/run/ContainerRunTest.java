@@ -1,18 +1,17 @@
 package io.walnut.chaos.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
 
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ContainerCluster;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.wal.Prerequisites;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -27,16 +26,11 @@ class ContainerRunTest {
     @TempDir
     Path directory;
 
-    @BeforeAll
-    static void needsADockerEngine() {
+    @BeforeEach
+    void needsADockerEngine() {
         Optional<String> missing = Backends.named(ContainerCluster.KIND).missing();
         if (missing.isPresent()) {
-            String message = "THE RUNS ON CONTAINERS CANNOT RUN: " + missing.get();
-            if ("true".equals(System.getenv("CI"))) {
-                fail(message);
-            }
-            System.err.println("\n*** " + message + "\n");
-            Assumptions.abort(message);
+            Prerequisites.missing("the runs on containers cannot run: " + missing.get());
         }
     }
 

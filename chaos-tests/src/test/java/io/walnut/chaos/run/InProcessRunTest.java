@@ -6,10 +6,12 @@ import io.walnut.chaos.fault.Faults;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A short run in one process, with all that can go wrong there; longer: {@code -Dwalnut.seconds=N}. */
+@Tag("full")
 class InProcessRunTest {
     private static final long SECONDS = Long.getLong("walnut.seconds", 12);
     private static final long SEED = Long.getLong("walnut.seed", 1);

@@ -11,7 +11,7 @@ import io.walnut.chaos.workload.Workloads;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,8 +29,8 @@ class LongFaultTest {
     @TempDir
     Path directory;
 
-    @BeforeAll
-    static void check() {
+    @BeforeEach
+    void check() {
         NamespacesNeeded.check();
     }
 

@@ -12,7 +12,7 @@ import io.walnut.chaos.process.QuickStart;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -28,8 +28,8 @@ class NamespaceRunTest {
     @TempDir
     Path directory;
 
-    @BeforeAll
-    static void check() {
+    @BeforeEach
+    void check() {
         NamespacesNeeded.check();
     }
 

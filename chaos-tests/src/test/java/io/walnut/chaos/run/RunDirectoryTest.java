@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -39,6 +40,7 @@ class RunDirectoryTest {
 
     /** By a program that prints what it was called with. */
     @Test
+    @Tag("full")
     void theReproRunsTheSameAgain() throws Exception {
         RunDirectory directory = RunDirectory.create(base, "a name", NOW);
         RunOptions options = new RunOptions(

@@ -2,7 +2,6 @@ package io.walnut.node.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -13,6 +12,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
 import io.walnut.node.security.SecureCluster;
+import io.walnut.wal.Prerequisites;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +22,6 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -120,12 +119,7 @@ class ConsoleBrowserTest {
     private static Path requireTools() {
         Optional<Path> chromium = onPath("chromium").or(() -> onPath("chromium-browser"));
         if (chromium.isEmpty() || onPath("node").isEmpty() || !Files.exists(SCRIPTS.resolve("node_modules"))) {
-            String message = "THE CONSOLE CANNOT BE TESTED IN A BROWSER; docs/CONSOLE.md says what to install";
-            if ("true".equals(System.getenv("CI"))) {
-                fail(message);
-            }
-            System.err.println("\n*** " + message + "\n");
-            Assumptions.abort(message);
+            Prerequisites.missing("the console cannot be tested in a browser; docs/CONSOLE.md says what to install");
         }
         return chromium.orElseThrow();
     }

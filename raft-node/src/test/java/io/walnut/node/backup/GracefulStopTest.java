@@ -16,12 +16,14 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Each command runs in a process of its own, and gets SIGTERM while it waits for a store that does not answer. */
 @Timeout(180)
+@Tag("full")
 class GracefulStopTest {
     private static final String BUCKET = "s3://bucket";
 

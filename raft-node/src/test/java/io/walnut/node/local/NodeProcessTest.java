@@ -12,11 +12,13 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("full")
 class NodeProcessTest {
     /** Becomes a process whose command line says nothing of the node, as each launcher is for a moment. */
     private static final List<String> ANONYMOUS = List.of("sh", "-c", "exec sleep 60");

@@ -47,6 +47,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members whose directory is empty, foreign or partly older. */
+@Tag("full")
 class ForgetfulDiskTest {
     @TempDir
     Path directory;

@@ -26,12 +26,14 @@ import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A follower that needs a snapshot, behind a port that the test controls. */
+@Tag("full")
 class SnapshotInstallationTest {
     private volatile PeerCall.Interceptor port = (call, next) -> next.handle(call);
     private final AtomicLong bytesThroughRatis = new AtomicLong();

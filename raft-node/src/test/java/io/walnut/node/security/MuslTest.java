@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A JVM of its own pretends to run on musl, by mapping a file with the name of musl's loader. */
 @EnabledOnOs(OS.LINUX)
+@Tag("full")
 class MuslTest {
     @ParameterizedTest
     @ValueSource(strings = {"client", "node"})

@@ -34,6 +34,7 @@ import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -45,6 +46,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Every kind of wrong certificate, at each port of node n1, and at the address that it has for n2. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("full")
 class TlsMatrixTest {
     private static final String ACCEPTED = "walnut-peer 1";
     private SecureCluster cluster;

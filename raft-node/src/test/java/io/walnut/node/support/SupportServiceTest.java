@@ -31,12 +31,14 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The support commands against a node process with TLS, which has secrets wherever a user may put them. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Tag("full")
 class SupportServiceTest {
     private static final String TOKEN = "planted-token-of-an-admin";
     private static final String WRONG_TOKEN = "planted-token-that-is-refused";

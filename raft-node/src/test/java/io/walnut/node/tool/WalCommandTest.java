@@ -18,11 +18,13 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.assertj.core.data.Offset;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** What {@code walnut wal} finds, prints and ends with. */
+@Tag("full")
 class WalCommandTest {
     private static final int RECORDS = 20;
     private static final long TERM = 7;

@@ -6,10 +6,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Each in a process of its own, since a process loads the library once. A missing directory stands for one mounted noexec. */
+@Tag("full")
 class ZstdLibraryTest {
     private static final String MISSING = "/no/such/directory";
 

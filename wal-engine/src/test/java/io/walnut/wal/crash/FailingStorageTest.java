@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * scenarios.
  */
 @ExtendWith(QuietLog.class)
+@Tag("full")
 class FailingStorageTest {
     private static final long FIRST_SEED = Long.getLong("walnut.seed", 1);
     private static final int SCENARIOS = 3 * Scenario.Mix.values().length;

@@ -1,8 +1,6 @@
 package io.walnut.wal.disk;
 
-import static org.assertj.core.api.Assertions.fail;
-import static org.junit.jupiter.api.Assumptions.abort;
-
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;
@@ -31,7 +29,7 @@ final class LoopDisk implements AutoCloseable {
         this.mountPoint = mountPoint;
     }
 
-    /** Skips the test aloud where this cannot be done, and fails it where {@code CI=true}. */
+    /** Skips the test where this cannot be done. */
     static LoopDisk make(String fileSystem, Path scratch, String... options) throws IOException, InterruptedException {
         Path image = scratch.resolve(fileSystem + ".img");
         Path mountPoint = Files.createDirectories(scratch.resolve(fileSystem));
@@ -47,12 +45,7 @@ final class LoopDisk implements AutoCloseable {
             disk.mount();
             return disk;
         } catch (IOException e) {
-            String problem = "no disk of its own with " + fileSystem + ": " + e.getMessage();
-            System.out.println(problem);
-            if (Boolean.parseBoolean(System.getenv("CI"))) {
-                fail(problem);
-            }
-            throw new AssertionError(abort(problem));
+            return Prerequisites.missing("no disk of its own with " + fileSystem + ": " + e.getMessage());
         }
     }
 

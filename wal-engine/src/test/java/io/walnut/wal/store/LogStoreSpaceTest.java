@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** When a store gives space back to the disk, and what it does when the disk has none. */
@@ -180,6 +181,7 @@ class LogStoreSpaceTest {
     }
 
     @Test
+    @Tag("full")
     void aDirectoryThatCannotBeUsedIsNamed() {
         assertThatThrownBy(() -> LogStore.open(Path.of("/proc/nope"), OPTIONS))
                 .isInstanceOf(WalIoException.class)

@@ -20,10 +20,12 @@ import java.util.Collections;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs in another JVM, whose heap has room for the index, but not for a second one or for its image. */
+@Tag("full")
 class SmallHeapTest {
     private static final String HEAP = "-Xmx44m";
     private static final int COMMANDS = 3_500;

@@ -22,6 +22,7 @@ import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -103,6 +104,7 @@ class SnapshotSendTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
+    @Tag("full")
     void nothingKeepsTheSpaceOfTheFilesAfterwards() throws IOException {
         try (SnapshotSend send = send(3 * CHUNK)) {
             assertThat(chunks(send)).hasSize(3);

@@ -1,15 +1,15 @@
 package io.walnut.node.raft.vote;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.fail;
 
+import io.walnut.wal.Prerequisites;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -17,6 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
  * In which order the system is told to make a small file durable. A power cut that comes too early is seldom seen: the journals of
  * file systems make most renames durable soon, told or not.
  */
+@Tag("full")
 class DurableFilesTest {
     private static final long LIMIT_SECONDS = 60;
 
@@ -75,13 +76,8 @@ class DurableFilesTest {
         assertThat(calls.get(2)).matches("fsync\\(\\d+<DIR>\\)");
     }
 
-    /** Skips the test aloud; fails it where {@code CI=true}. */
+    /** Skips the test. */
     private static void missing(String why) {
-        String text = "THE ORDER OF SYNCS CANNOT BE TRACED, for there is no strace: " + why;
-        if ("true".equals(System.getenv("CI"))) {
-            fail(text);
-        }
-        System.err.println("\n*** " + text + "\n");
-        Assumptions.abort(text);
+        Prerequisites.missing("the order of syncs cannot be traced without strace: " + why);
     }
 }

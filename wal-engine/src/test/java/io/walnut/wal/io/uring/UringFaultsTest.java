@@ -40,6 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * What the kernel may do to a write through a ring, what it may forbid, and what is left when many logs were opened and
  * closed.
  */
+@Tag("full")
 class UringFaultsTest {
     private static final int BLOCK = 4096;
     private static final int ROUNDS = 20;
