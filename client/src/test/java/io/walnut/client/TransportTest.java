@@ -23,6 +23,7 @@ class TransportTest {
     @Test
     @EnabledOnOs(OS.LINUX)
     @Tag("full") // reads /proc
+    @Tag("full")
     void aConnectionToANodeThatNeverSpeaksIsAskedForWithinSeconds() throws Exception {
         try (ServerSocket mute = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             ManagedChannel channel = Dialer.PLAINTEXT.open("127.0.0.1:" + mute.getLocalPort());

@@ -50,7 +50,9 @@ class NamespaceClusterTest {
     @TempDir
     static Path scratch;
 
+    @SuppressWarnings("NullAway.Init") // made before the first test
     private static NamespaceCluster cluster;
+
     private static final Map<String, DatagramSocket> sockets = new LinkedHashMap<>();
 
     @BeforeEach

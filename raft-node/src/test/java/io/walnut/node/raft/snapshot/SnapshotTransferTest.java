@@ -27,6 +27,7 @@ import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -225,6 +226,7 @@ class SnapshotTransferTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
+    @Tag("full")
     void receivedFilesGoWhenTheyAreAppliedOrAbandoned() throws Exception {
         Path received = directory.resolve("received");
         push(this::deliver);

@@ -31,6 +31,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -249,6 +250,7 @@ class PeerLinkTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
+    @Tag("full")
     void theSystemLimitsSilence() throws Exception {
         var config = Sockets.connect(caller, port.address(), _ -> new SimpleChannelInboundHandler<Frame>() {
                     @Override
