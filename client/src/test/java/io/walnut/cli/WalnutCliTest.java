@@ -217,6 +217,7 @@ class WalnutCliTest {
         cluster.leader("n2:7420");
         cluster.silence("n1:7420");
         simulated = true;
+        cluster.pauseClockUntilSent(4); // the discovery of members, and one call for each node
         Run run =
                 walnut("--deadline", "1s", "cluster", "status", "--endpoints", cluster.endpoints(), "--output", "json");
         assertThat(new ObjectMapper().readTree(run.out()))

@@ -153,6 +153,11 @@ public final class FakeCluster implements AutoCloseable {
         return clock.inProcess(client().channels(this::simulatedChannel));
     }
 
+    /** Keeps simulated time still until clients have sent this many calls, which they do from several threads. */
+    public void pauseClockUntilSent(int calls) {
+        clock.pauseUntilSent(calls);
+    }
+
     /** Returns a transport like that of {@link #simulatedClient}. */
     Transport simulatedTransport() {
         return new Transport(this::simulatedChannel)

@@ -53,6 +53,7 @@ final class SimulatedClock extends ClientClock {
     private volatile long now;
     private int working;
     private boolean paused;
+    private int awaitedCalls;
 
     /** Counts all work and tasks, so that a waiting thread can tell whether anything has happened since it last looked. */
     private long events;
@@ -87,6 +88,11 @@ final class SimulatedClock extends ClientClock {
     /** Stops skipping time. Only {@link #jump} moves the clock until {@link #resume}. */
     synchronized void pause() {
         paused = true;
+    }
+
+    /** Skips no time until this many calls have been sent, so that several threads can begin theirs at the same instant. */
+    synchronized void pauseUntilSent(int calls) {
+        awaitedCalls = calls;
     }
 
     synchronized void resume() {
@@ -193,7 +199,7 @@ final class SimulatedClock extends ClientClock {
 
     /** Returns -1 if the clock must not skip now. */
     private synchronized long eventsIfIdle() {
-        return working == 0 && !paused ? events : -1;
+        return working == 0 && !paused && sentCalls.get() >= awaitedCalls ? events : -1;
     }
 
     /** Moves to the next task and returns it, or else to {@code end}. Does nothing unless the clock has been idle since {@code seen}. */
