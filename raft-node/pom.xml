@@ -177,6 +177,10 @@
             <goals>
               <goal>test-jar</goal>
             </goals>
+            <configuration>
+              <!-- Also with -Dmaven.test.skip, as in wal-engine. -->
+              <skip>false</skip>
+            </configuration>
           </execution>
         </executions>
       </plugin>

@@ -140,6 +140,10 @@
             <goals>
               <goal>test-jar</goal>
             </goals>
+            <configuration>
+              <!-- Also with -Dmaven.test.skip, as in ./walnut: Maven resolves this jar for other modules even then. -->
+              <skip>false</skip>
+            </configuration>
           </execution>
         </executions>
       </plugin>
