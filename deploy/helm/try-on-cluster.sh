@@ -5,9 +5,10 @@
 # Usage: try-on-cluster.sh KUBECONFIG [VALUES]   (VALUES: a file with what the cluster needs, such as persistence.takeOwnership)
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-WALNUT_TEST_KUBECONFIG=$(realpath "${1:?usage: try-on-cluster.sh KUBECONFIG [VALUES]}")
+absolute() { if [[ $1 = /* ]]; then echo "$1"; else echo "$PWD/$1"; fi; }
+WALNUT_TEST_KUBECONFIG=$(absolute "${1:?usage: try-on-cluster.sh KUBECONFIG [VALUES]}")
 export WALNUT_TEST_KUBECONFIG
-values=${2:+$(realpath "$2")}
+values=${2:+$(absolute "$2")}
 for program in helm kubectl; do
   command -v $program >/dev/null || { echo "$program is not on the PATH" >&2; exit 1; }
 done

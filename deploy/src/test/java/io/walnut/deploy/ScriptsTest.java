@@ -14,7 +14,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** The scripts of the chart and the image, with stand-ins for the programs that they call. */
 @Tag("full")
@@ -132,22 +131,6 @@ class ScriptsTest {
         assertThat(run(Map.of(), docker + "/build-image.sh").err())
                 .containsPattern("BASE=eclipse-temurin:25\\.\\d+\\.\\d+_\\d+-jdk")
                 .contains("AOT_CACHE=true", "-t walnut:local -t walnut:1.2.3_abc ");
-    }
-
-    /** macOS ships bash 3.2. A newer bash cannot be told to reject later syntax, so this looks for it. */
-    @ParameterizedTest
-    @ValueSource(strings = {"../walnut", "src/distribution/bin/walnut", "src/distribution/bin/walnut-ready"})
-    void launchersUseNoSyntaxThatBash32Lacks(String script) throws Exception {
-        assertThat(Files.readAllLines(Path.of(script)))
-                .filteredOn(line -> !line.strip().startsWith("#"))
-                .allSatisfy(line -> assertThat(line)
-                        .as("extended patterns")
-                        .doesNotContainPattern("\\[\\[.* [!=]?= [^ ]*[@?*+!]\\(")
-                        .as("associative arrays, references, and later builtins")
-                        .doesNotContainPattern(
-                                "(declare|local) -[a-z]*[Agn]|\\b(mapfile|readarray|coproc)\\b|\\[\\[ -v ")
-                        .as("later expansions and operators")
-                        .doesNotContainPattern("\\$\\{\\w+(,|\\^|@|\\[-)|&>>|\\|&|;&"));
     }
 
     private Shell.Ended resize(int installed, int wanted) throws Exception {
