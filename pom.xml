@@ -84,6 +84,8 @@
     <otherTestTags>slow | ratis | kubernetes</otherTestTags>
     <excludedTestTags>${fullTestTags} | ${otherTestTags}</excludedTestTags>
     <includedTestTags>any() | none()</includedTestTags>
+    <!-- When the formatting is checked: only in the profile 'lint'. -->
+    <format.phase>none</format.phase>
     <!-- When the tests that need a JVM of their own for an agent run. All of them belong to 'full'. -->
     <agentTests.phase>none</agentTests.phase>
     <!-- Failures and totals are printed. What the tests log goes to target/surefire-reports. -->
@@ -582,7 +584,7 @@
             </configuration>
             <executions>
               <execution>
-                <phase>validate</phase>
+                <phase>${format.phase}</phase>
                 <goals>
                   <goal>check</goal>
                 </goals>
@@ -593,8 +595,11 @@
       </build>
     </profile>
     <profile>
-      <!-- Error Prone and NullAway, which take most of the compiler's time. They see only what is compiled, so start clean. -->
+      <!-- The formatting, Error Prone and NullAway, which take most of a build's time. The last two see only what is compiled, so start clean. -->
       <id>lint</id>
+      <properties>
+        <format.phase>validate</format.phase>
+      </properties>
       <build>
         <pluginManagement>
           <plugins>
