@@ -64,7 +64,11 @@ class ExactlyOnceTest {
                     String leader = walnut.status().leaderId();
                     if (!leader.isEmpty()) {
                         cluster.kill(leader);
-                        Thread.sleep(1_500);
+                        Await.until(
+                                "another node leads",
+                                Duration.ofMinutes(2),
+                                () -> !List.of("", leader)
+                                        .contains(walnut.status().leaderId()));
                         cluster.start(leader);
                         cluster.awaitReady(Duration.ofSeconds(60));
                     }
