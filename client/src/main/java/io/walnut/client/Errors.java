@@ -176,7 +176,9 @@ final class Errors {
 
     /** Returns whether a call ended because this client shut down its channel. */
     static boolean isShutdown(Status status) {
-        return String.valueOf(status.getDescription()).contains("Channel shutdown");
+        String description = String.valueOf(status.getDescription());
+        // gRPC uses the second wording for calls that were still waiting for the name to be resolved.
+        return description.contains("Channel shutdown") || description.contains("Channel is forcefully shutdown");
     }
 
     /** A node did not answer an attempt in time. */

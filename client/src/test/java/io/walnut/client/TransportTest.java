@@ -1,14 +1,21 @@
 package io.walnut.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.grpc.ManagedChannel;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.StatusRequest;
+import io.walnut.protocol.v1.StatusResponse;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -52,6 +59,23 @@ class TransportTest {
         } finally {
             transport.close();
         }
+    }
+
+    /** gRPC reports this differently from a shutdown while it connects. */
+    @Test
+    void aShutdownDuringNameResolutionIsRecognised() {
+        ManagedChannel channel = NettyChannelBuilder.forTarget("dns:///127.0.0.1:1")
+                .offloadExecutor(resolution -> {}) // never runs it, so nothing is connected to
+                .usePlaintext()
+                .build();
+        Future<StatusResponse> call =
+                ClusterServiceGrpc.newFutureStub(channel).status(StatusRequest.getDefaultInstance());
+
+        channel.shutdownNow();
+
+        assertThatThrownBy(call::get)
+                .matches(failure -> Errors.isShutdown(Status.fromThrowable(failure)))
+                .hasMessageContaining("forcefully");
     }
 
     /** Of the socket that is connected to this port; another timer runs first, until what was sent is acknowledged. */
