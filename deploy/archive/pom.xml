@@ -23,6 +23,7 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <!-- Every release build tests its archive, whichever suites the other modules run. -->
     <includedTestTags>any() | none()</includedTestTags>
+    <surefire.printSummary>true</surefire.printSummary>
   </properties>
 
   <!-- These order the build. The starter depends on all other modules. -->
