@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Where both launchers look for Java, on a machine whose system directories are moved below a temporary directory. */
+@Tag("full")
 class JavaSearchTest {
     private static final String DISTRIBUTION = "checkout/deploy/src/distribution/bin/walnut";
     private static final String CHECKOUT = "checkout/walnut";

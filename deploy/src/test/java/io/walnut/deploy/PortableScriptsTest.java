@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * macOS has bash 3.2 and BSD tools. A later bash cannot be told to reject later syntax, so these tests look for it in every script
- * of the repository. On macOS, the tests of the scripts also run them with the real programs.
+ * of the repository.
  */
 class PortableScriptsTest {
     private static final Pattern LATER_BASH = anyOf(
