@@ -89,7 +89,7 @@
     <!-- When the tests that need a JVM of their own for an agent run. All of them belong to 'full'. -->
     <agentTests.phase>none</agentTests.phase>
     <!-- Failures and totals are printed. What the tests log goes to target/surefire-reports. -->
-    <surefire.printSummary>false</surefire.printSummary>
+    <quietTests>true</quietTests>
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
     <!-- No test waits for ever: a hanging one fails with the stacks of all threads. -->
     <testTimeout>5 m</testTimeout>
@@ -467,6 +467,10 @@
           <configuration>
             <argLine>${surefire.jvm.args}</argLine>
             <trimStackTrace>false</trimStackTrace>
+            <!-- It prints two lines for each class. -->
+            <statelessTestsetInfoReporter>
+              <disable>${quietTests}</disable>
+            </statelessTestsetInfoReporter>
             <groups>${includedTestTags}</groups>
             <excludedGroups>${excludedTestTags}</excludedGroups>
             <failIfNoSpecifiedTests>false</failIfNoSpecifiedTests>
@@ -647,7 +651,7 @@
       <properties>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
         <agentTests.phase>test</agentTests.phase>
-        <surefire.printSummary>true</surefire.printSummary>
+        <quietTests>false</quietTests>
       </properties>
     </profile>
     <profile>
@@ -657,7 +661,7 @@
         <includedTestTags>${fullTestTags}</includedTestTags>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
         <agentTests.phase>test</agentTests.phase>
-        <surefire.printSummary>true</surefire.printSummary>
+        <quietTests>false</quietTests>
         <assembly.skipAssembly>true</assembly.skipAssembly>
         <enforcer.skip>true</enforcer.skip>
         <exec.skip>true</exec.skip>
@@ -698,7 +702,7 @@
       <properties>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
         <agentTests.phase>test</agentTests.phase>
-        <surefire.printSummary>true</surefire.printSummary>
+        <quietTests>false</quietTests>
         <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
       </properties>
     </profile>
@@ -780,7 +784,7 @@
       <properties>
         <includedTestTags>slow</includedTestTags>
         <agentTests.phase>test</agentTests.phase>
-        <surefire.printSummary>true</surefire.printSummary>
+        <quietTests>false</quietTests>
         <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excludedTestTags>none</excludedTestTags>
         <testTimeout>2 h</testTimeout>
@@ -793,7 +797,7 @@
       <id>kubernetes</id>
       <properties>
         <includedTestTags>kubernetes</includedTestTags>
-        <surefire.printSummary>true</surefire.printSummary>
+        <quietTests>false</quietTests>
         <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
         <excludedTestTags>none</excludedTestTags>
       </properties>
@@ -803,7 +807,7 @@
       <id>ratis-suites</id>
       <properties>
         <includedTestTags>ratis</includedTestTags>
-        <surefire.printSummary>true</surefire.printSummary>
+        <quietTests>false</quietTests>
         <testTimeout>2 h</testTimeout>
         <surefire.brief.args/>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>

@@ -51,6 +51,7 @@ jobs:
           java-version: 25
           cache: maven
       - run: mvn -B -ntp verify
+      - run: ./walnut demo
       - uses: actions/upload-artifact@v5
         if: failure()
         with:
