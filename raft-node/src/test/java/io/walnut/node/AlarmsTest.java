@@ -16,9 +16,11 @@ import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class AlarmsTest {
     private static ClusterView view(Walnut walnut, Members members) {
         MemberSurvey survey = MemberSurvey.of(walnut, members.endpoints());

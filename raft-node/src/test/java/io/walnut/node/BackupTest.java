@@ -34,10 +34,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The commands, against nodes in this process. */
+@Tag("full")
 class BackupTest {
     private static final String NEVER_STARTED = "n1=127.0.0.1:11001:11000";
 

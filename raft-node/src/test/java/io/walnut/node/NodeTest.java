@@ -51,6 +51,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three whole nodes in one process, used over their ports. */
+@Tag("full")
 class NodeTest {
     @TempDir
     Path directory = Path.of(".");
@@ -225,7 +226,6 @@ class NodeTest {
     }
 
     @Test
-    @Tag("full")
     void orderlyStopOfTheLeaderGivesLeadershipAwayAndLosesNothing() throws Exception {
         createLog();
         String first = leader();

@@ -24,10 +24,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /** Damage, an open that is told what to do about it, and what the log holds then. */
+@Tag("full")
 class QuarantineTest {
     private static final int BLOCK = 4096;
     private static final int RECORDS = 12;

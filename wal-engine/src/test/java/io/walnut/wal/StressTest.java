@@ -12,11 +12,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Everything at once on a real directory, for some seconds: nobody waits for ever, and what is acknowledged is there. */
+@Tag("full")
 class StressTest {
     private static final long RUN_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final int THREADS = 14;

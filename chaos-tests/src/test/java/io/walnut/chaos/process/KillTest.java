@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("process")
 @ExtendWith(QuickStart.class)
 class KillTest {
-    private static final int KILLS_IN_EVERY_BUILD = 2;
+    static final int FEW_KILLS = 2;
     private static final int KILLS_IN_THE_SLOW_PROFILE = 20;
     private static final int LINES_PER_KILL = 20_000;
 
@@ -31,28 +31,23 @@ class KillTest {
     Path directory;
 
     @Test
-    void killingTheLeaderLosesNothing() throws Exception {
-        kill(KILLS_IN_EVERY_BUILD, Victims.LEADER);
-    }
-
-    @Test
     void killingAllNodesAtOnceLosesNothing() throws Exception {
-        kill(KILLS_IN_EVERY_BUILD, Victims.ALL);
+        kill(directory, FEW_KILLS, Victims.ALL);
     }
 
     @Test
     @Tag("slow")
     void killingTheLeaderTwentyTimesLosesNothing() throws Exception {
-        kill(KILLS_IN_THE_SLOW_PROFILE, Victims.LEADER);
+        kill(directory, KILLS_IN_THE_SLOW_PROFILE, Victims.LEADER);
     }
 
     @Test
     @Tag("slow")
     void killingAllNodesTwentyTimesLosesNothing() throws Exception {
-        kill(KILLS_IN_THE_SLOW_PROFILE, Victims.ALL);
+        kill(directory, KILLS_IN_THE_SLOW_PROFILE, Victims.ALL);
     }
 
-    private void kill(int kills, Victims victims) throws Exception {
+    static void kill(Path directory, int kills, Victims victims) throws Exception {
         List<byte[]> lines = IntStream.range(0, (kills + 1) * LINES_PER_KILL)
                 .mapToObj(i -> String.format(Locale.ROOT, "record %09d of this trial, and of no other", i))
                 .map(line -> line.getBytes(StandardCharsets.UTF_8))

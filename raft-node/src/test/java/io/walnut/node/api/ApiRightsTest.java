@@ -18,12 +18,14 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /** Who may use which route, on a node with TLS and an access file. */
+@Tag("full")
 class ApiRightsTest {
     private static final List<String> CALLERS = List.of(
             "nobody", "client:idle", "client:scraper", "client:writer", "client:reader", "peer:n1", "admin:root");

@@ -12,10 +12,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The routes about the cluster, and what a node without TLS shows by default. */
+@Tag("full")
 class ClusterRoutesTest {
     private static final Map<String, String> ALL = Map.of("http.console", "all");
 

@@ -55,10 +55,12 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The client's side of TLS, against servers that show certificates which no node would start with. */
+@Tag("full")
 class ClientTlsTest {
     private static final List<String> HERE = List.of("127.0.0.1");
     private static final Duration LONG = Duration.ofMinutes(1);

@@ -11,11 +11,13 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The line numbers and counts that the command line reports. */
+@Tag("full")
 class CommandLineCountsTest extends WithNode {
     /** Runs a command, checks its exit code, and returns everything that it has printed. */
     private String run(int exitCode, String input, String words) {

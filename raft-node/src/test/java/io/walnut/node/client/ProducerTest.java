@@ -25,11 +25,13 @@ import java.util.concurrent.ExecutionException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Unknown outcomes, epochs and conditions of producers. */
+@Tag("full")
 class ProducerTest extends WithNode {
     private final Detour detour = new Detour();
     private Walnut hasty;

@@ -19,10 +19,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Before Java 24, a virtual thread that waits inside a monitor pins its carrier. So no thread that waits may own one. */
+@Tag("full")
 class VirtualThreadsTest extends WithNode {
     private static final int EACH = 400;
 

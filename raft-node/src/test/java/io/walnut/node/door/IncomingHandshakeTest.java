@@ -20,11 +20,13 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Handshakes in memory, with both of Netty's engines. The test runs the queue's thread. */
+@Tag("full")
 class IncomingHandshakeTest {
     private final Queue<Runnable> thread = new ArrayDeque<>();
     private final EmbeddedChannel node = new EmbeddedChannel();

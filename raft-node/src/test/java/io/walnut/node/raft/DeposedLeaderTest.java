@@ -20,10 +20,12 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.ProtoUtils;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A leader that was replaced and does not know it gives no linearizable read a state without what its successor has acknowledged. */
+@Tag("full")
 class DeposedLeaderTest {
     @TempDir
     Path directory;

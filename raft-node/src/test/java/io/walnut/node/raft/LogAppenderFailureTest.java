@@ -24,10 +24,12 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A leader that cannot read an entry, or fails to send one, keeps its followers. */
+@Tag("full")
 class LogAppenderFailureTest {
     /** More than a leader keeps in memory. */
     private static final int ENTRIES = 35;

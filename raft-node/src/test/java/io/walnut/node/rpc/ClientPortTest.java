@@ -43,9 +43,11 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** One client goes past a limit, and another one keeps its connection. */
+@Tag("full")
 class ClientPortTest {
     private static final int CALLS = 400;
     private static final AppendRequest BATCH = AppendRequest.newBuilder()

@@ -13,9 +13,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class JoinWithTlsTest {
     @Test
     void aNodeIsAdmittedWhileItIsAMemberEvenByALeaderThatNoFileLists(@TempDir Path directory) throws Exception {

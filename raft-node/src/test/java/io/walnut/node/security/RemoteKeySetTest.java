@@ -36,12 +36,14 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** An issuer on loopback publishes the keys. Its certificate is from the cluster's CA. */
+@Tag("full")
 class RemoteKeySetTest {
     private final ECKey first = key("first");
     private final ECKey second = key("second");

@@ -23,6 +23,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * One of each kind of file, damaged everywhere: every bit flipped, every byte cut, every sector zeroed; in every build a part of
  * that. Each part of each file has its expected outcome; none is lost in silence.
  */
+@Tag("full")
 class DamageTest {
     private static final int SECTOR = 512;
     private static final int HEADER = 4096;

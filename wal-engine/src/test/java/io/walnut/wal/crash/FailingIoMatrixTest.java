@@ -31,6 +31,7 @@ import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * again; and a log that says that it works on does.
  */
 @ExtendWith(QuietLog.class)
+@Tag("full")
 class FailingIoMatrixTest {
     private static final int IMAGES = 2;
     private static final String CHECKPOINT = "/made";

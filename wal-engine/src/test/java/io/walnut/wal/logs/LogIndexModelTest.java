@@ -18,9 +18,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Random commands against {@link NaiveLogs}, which remembers everything and searches from the front. */
+@Tag("full")
 class LogIndexModelTest {
     private static final int ROUNDS = 8;
     private static final int STEPS = 3_000;

@@ -9,9 +9,11 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What the index costs, measured on the heap and printed; and what readers see beside the thread that applies. */
+@Tag("full")
 class LogIndexSizeTest {
     private static final int LOGS = 200_000;
     private static final int BATCHES = 1_000_000;

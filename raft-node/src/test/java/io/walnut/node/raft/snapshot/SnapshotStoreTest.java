@@ -29,9 +29,11 @@ import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.util.LifeCycle;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class SnapshotStoreTest {
     private static final ByteBuffer NO_CONFIGURATION = ByteBuffer.allocate(0);
     private static final SnapshotRetentionPolicy KEEP_ONE = new SnapshotRetentionPolicy() {

@@ -36,6 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Sender and receiver without Raft between them, and the snapshots that backups hold. */
+@Tag("full")
 class SnapshotTransferTest {
     private static final int SEGMENTS = 4;
 
@@ -226,7 +227,6 @@ class SnapshotTransferTest {
 
     @Test
     @EnabledOnOs(OS.LINUX)
-    @Tag("full")
     void receivedFilesGoWhenTheyAreAppliedOrAbandoned() throws Exception {
         Path received = directory.resolve("received");
         push(this::deliver);

@@ -8,8 +8,10 @@ import io.walnut.wal.io.Storage;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 
 /** The contract over io_uring, where this system has it. */
+@Tag("full")
 class UringStorageTest extends FileChannelStorageTest {
     private @Nullable Storage storage;
 
