@@ -160,7 +160,7 @@ groups:
           severity: critical
         annotations:
           summary: A member's log has damage that is not repaired.
-          description: Member {{ $labels.member }} has damaged bytes in its log. Keep the other members running, and check the disk.
+          description: Member {{ $labels.member }} has damaged or missing entries in its log. Keep all members running.
           runbook_url: docs/RUNBOOKS.md#walnutalarmdamage
       - alert: WalnutAlarmLostRecords
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lost-records"}) > 0

@@ -322,8 +322,9 @@ final class RecordFetcher {
             throw Errors.of(detail.toBuilder()
                     .setCode(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH)
                     .setMessage("offsets " + received.next() + " to " + (detail.getEndOffset() - 1) + " of log '" + log
-                            + "' are damaged on every node; repair a node from a copy, or read on from offset "
-                            + detail.getEndOffset() + ". " + endpoint + ": " + detail.getMessage())
+                            + "' are damaged on every node; read on from offset " + detail.getEndOffset()
+                            + ", or skip them with skipLost() or --skip-gaps. 'walnut cluster damage' shows whether they can still be repaired. "
+                            + endpoint + ": " + detail.getMessage())
                     .build());
         }
         received.skip(Gap.Kind.LOST, detail.getEndOffset());

@@ -21,7 +21,8 @@ public final class ByteSize {
     public static long parse(String text) {
         Matcher matcher = FORM.matcher(text.strip());
         if (!matcher.matches()) {
-            throw new IllegalArgumentException("expected a size such as 64MiB, 512KiB or 1048576 (bytes)");
+            throw new IllegalArgumentException(
+                    "expected a size such as 64MiB, 512KiB or 1048576 (bytes), without a fraction");
         }
         long unit = unit(matcher.group(2));
         try {

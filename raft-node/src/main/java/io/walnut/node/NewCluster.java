@@ -164,7 +164,8 @@ final class NewCluster {
         out.println(first.dataDir() + " is now member " + first.nodeId() + " of cluster " + first.clusterId() + ".");
         out.println("Start each member on its machine with its file, in any order:");
         files.forEach(file -> out.println("  walnut server --config " + file));
-        out.println("Keep the files outside the data directory, for example as /etc/walnut/walnut.yaml.");
+        out.println(
+                "For lasting use, move each file out of the data directory, for example to /etc/walnut/walnut.yaml.");
         out.println(lead);
         out.println(
                 first.security().tls().isPresent()

@@ -80,7 +80,9 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     private void requireWhole(long findingsBefore) throws WalCorruptException {
         Damage damage = stateMachine.damage();
         if (damage.uncheckedLogs().get() > 0 || damage.places() > 0 || damage.findings() != findingsBefore) {
-            throw new WalCorruptException("its log lacks entries; ask another node, or wait for the repair");
+            throw new WalCorruptException(
+                    "its log lacks entries; ask another node, or wait for the repair. If 'walnut cluster damage'"
+                            + " lists them as lost, run 'walnut cluster accept-loss' first");
         }
     }
 

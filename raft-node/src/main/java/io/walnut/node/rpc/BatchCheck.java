@@ -140,17 +140,18 @@ final class BatchCheck {
                     headers + " headers; the limit for the headers of a record is " + MAX_HEADERS
                             + ": move some of them into its value");
         }
+        String counted = headers > 0 ? ". The size includes the headers" : "";
         if (size > maxRecordBytes) {
             throw tooLarge(
                     ordinal,
                     size + " bytes; the limit of this cluster is " + maxRecordBytes
-                            + " (limits.record-size): split it, or raise the limit on all nodes");
+                            + " (limits.record-size): split it, or raise the limit on all nodes" + counted);
         }
         if (policy.maxRecordBytes() > 0 && size > policy.maxRecordBytes()) {
             throw tooLarge(
                     ordinal,
                     size + " bytes; the limit of this log is " + policy.maxRecordBytes()
-                            + " (--max-record-size): split it, or change the settings of the log");
+                            + " (--max-record-size): split it, or change the settings of the log" + counted);
         }
     }
 

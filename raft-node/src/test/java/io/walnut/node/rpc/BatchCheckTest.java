@@ -47,7 +47,8 @@ class BatchCheckTest {
         assertThatThrownBy(() -> check.check(Batches.of("a", "x".repeat(1001))))
                 .hasMessageContaining("record 2 of the batch has 1001 bytes; the limit of this cluster is 1000 ");
         assertThatThrownBy(() -> check.check(Batches.of(keyAndHeader(986), 1)))
-                .hasMessageContaining("record 1 of the batch has 1001 bytes; the limit of this cluster is 1000 ");
+                .hasMessageContaining("record 1 of the batch has 1001 bytes; the limit of this cluster is 1000 ")
+                .hasMessageContaining("includes the headers");
     }
 
     /** 15 bytes of key, name and value of a header, and a value. */

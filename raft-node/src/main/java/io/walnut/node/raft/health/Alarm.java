@@ -13,7 +13,8 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
     /** The positions are part of the peer protocol: add only at the end. */
     public enum Kind {
         NO_SPACE("the disk is full; add room, or trim or remove logs"),
-        DAMAGE("the log has damaged bytes that are not repaired; keep the other members running, and check the disk"),
+        DAMAGE(
+                "the log has damaged or missing entries that are not repaired; keep all members running, and see 'walnut cluster damage'"),
         LOST_RECORDS("no member has a good copy of some records; restore a backup, or accept the loss"),
         SLOW_DISK("the disk hangs or is much slower than the others; check the device"),
         CLOCK("the clock differs from the others by more than 5 s; check time synchronisation"),
