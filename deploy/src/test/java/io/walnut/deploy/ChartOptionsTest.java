@@ -273,7 +273,7 @@ class ChartOptionsTest {
 
     @Test
     void theDefaultImageIsOfThisVersion() throws IOException {
-        String version = Files.readString(Path.of("pom.xml")).split("</?version>", 3)[1];
+        String version = Files.readString(Path.of("../pom.xml")).split("</?revision>", 3)[1];
 
         assertThat(render(ISSUER).stream().flatMap(each -> each.findValuesAsText("image").stream()))
                 .containsOnly("walnut:" + version.replace('+', '_'));

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Changes of the members, as operators and clients see them. */
+@Tag("full")
 class MembershipTest {
     @TempDir
     Path directory;

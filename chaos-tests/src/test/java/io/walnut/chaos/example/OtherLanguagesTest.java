@@ -10,7 +10,7 @@ import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.wal.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,10 +20,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the Python and the Node.js example side by side. Each has a log with the name of its language. */
+@Tag("full")
 class OtherLanguagesTest {
     private static final Path EXAMPLES = Path.of("../client/examples");
     private static final List<String> LANGUAGES = List.of("python", "node");

@@ -15,7 +15,7 @@ import io.walnut.client.Alarms;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
-import io.walnut.wal.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ContainerCluster;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.wal.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

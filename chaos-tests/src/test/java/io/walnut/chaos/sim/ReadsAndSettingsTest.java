@@ -29,9 +29,11 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Settings of logs and options of reads, from the Java client to three nodes. */
+@Tag("full")
 class ReadsAndSettingsTest {
     private static final LogSettings COMPACTED = LogSettings.KEEP_ALL.withCompactByKey(true);
     private static SimCluster cluster;

@@ -12,7 +12,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
 import io.walnut.node.security.SecureCluster;
-import io.walnut.wal.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;

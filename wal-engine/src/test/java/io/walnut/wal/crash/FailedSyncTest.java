@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * what had been acknowledged must be there whenever the power fails meanwhile. {@code -Dwalnut.seed=N} takes other scenarios.
  */
 @ExtendWith(QuietLog.class)
+@Tag("full")
 class FailedSyncTest {
     private static final long FIRST_SEED = Long.getLong("walnut.seed", 1);
     private static final int SCENARIOS = Scenario.Mix.values().length;

@@ -1,6 +1,6 @@
 package io.walnut.wal.disk;
 
-import io.walnut.wal.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.lang.foreign.Arena;

@@ -2,7 +2,7 @@ package io.walnut.node.raft.vote;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.wal.Prerequisites;
+import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

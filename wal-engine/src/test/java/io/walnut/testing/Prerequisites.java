@@ -1,4 +1,4 @@
-package io.walnut.wal;
+package io.walnut.testing;
 
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Assumptions;
