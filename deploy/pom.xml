@@ -33,12 +33,6 @@
       <artifactId>jackson-dataformat-yaml</artifactId>
       <scope>test</scope>
     </dependency>
-    <dependency>
-      <groupId>io.walnut</groupId>
-      <artifactId>walnut-wal-engine</artifactId>
-      <type>test-jar</type>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
 
   <build>

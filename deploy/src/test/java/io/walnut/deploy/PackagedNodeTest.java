@@ -20,7 +20,6 @@ import io.walnut.node.Node;
 import io.walnut.node.certs.DevAuthority;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.pem.Pem;
-import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-/** What the tests of all modules share. */
+/** What the tests of the engine and the node share. */
 @NullMarked
 package io.walnut.testing;
 

@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.network.Network;
 import io.walnut.chaos.sim.SimCluster;
 import io.walnut.chaos.sim.WalnutCluster;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.chaos.Prerequisites;
 import io.walnut.chaos.cluster.Clocks;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Cluster.Node;
@@ -15,7 +16,6 @@ import io.walnut.client.Alarms;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
-import io.walnut.testing.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
