@@ -12,8 +12,11 @@ public record Compaction(OffsetRanges removed, long cleanOffset, long timestampM
     public static final long NEVER = Long.MAX_VALUE;
     public static final Compaction NONE = new Compaction(OffsetRanges.NONE, 0, 0, NEVER);
 
-    /** A compaction reads the whole log, so it waits this long for more if only a few records are new. */
-    private static final long LONGEST_PAUSE_MS = 60_000;
+    /** The pause after a compaction lasts a minute for this many records of the log. */
+    private static final long RECORDS_PER_MINUTE = 10_000;
+
+    private static final long MINUTE_MS = 60_000;
+    private static final long LONGEST_PAUSE_MINUTES = 24 * 60;
 
     /** Returns the result of this compaction and a later one together. */
     public Compaction then(Compaction next) {
@@ -23,15 +26,21 @@ public record Compaction(OffsetRanges removed, long cleanOffset, long timestampM
     /** Returns the part that concerns a log with these bounds. */
     public Compaction within(long startOffset, long endOffset) {
         OffsetRanges left = removed.within(startOffset, endOffset);
-        return left.equals(removed) ? this : new Compaction(left, cleanOffset, timestampMs, expiresMs);
+        return left.offsets() == removed.offsets() ? this : new Compaction(left, cleanOffset, timestampMs, expiresMs);
     }
 
-    /** Returns whether a log with these bounds is to be compacted again. */
+    /**
+     * Returns whether a log with these bounds is to be compacted again. A compaction reads the whole log. Once the log has doubled,
+     * that is proportional to what was added. Fewer new records and expired ones wait for a pause that grows with the log, except
+     * that a small log loses its expired records at once.
+     */
     public boolean isDue(long startOffset, long endOffset, long nowMs) {
         long added = endOffset - Math.max(startOffset, cleanOffset);
         long kept = endOffset - startOffset - added - removed.offsets();
+        long pauseMs = MINUTE_MS * Math.clamp(kept / RECORDS_PER_MINUTE, 1, LONGEST_PAUSE_MINUTES);
         // The absolute value, because the clock of an earlier leader may have been ahead.
-        return nowMs >= expiresMs
-                || (added > 0 && (added >= kept || Math.abs(nowMs - timestampMs) >= LONGEST_PAUSE_MS));
+        boolean paused = Math.abs(nowMs - timestampMs) >= pauseMs;
+        return (nowMs >= expiresMs && (paused || kept <= RECORDS_PER_MINUTE))
+                || (added > 0 && (paused || added >= kept));
     }
 }

@@ -1,30 +1,87 @@
 package io.walnut.wal.logs.gaps;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** An immutable set of offsets, as sorted ranges that do not touch each other. Takes 16 bytes per range. */
+/**
+ * An immutable set of offsets, as sorted ranges that do not touch each other. Takes 16 bytes per range.
+ *
+ * <p>The ranges are stored in chunks. The result of {@link #union} or {@link #within} shares the chunks that have not changed, so
+ * these methods copy only the changed chunks and one reference for each of the others.
+ */
 public final class OffsetRanges {
     public static final OffsetRanges NONE = new Builder().build();
 
-    /** The first offset of each range, and the one after its last. Invariant: strictly increasing. */
-    private final long[] bounds;
+    private static final int CHUNK_RANGES = 1024;
+
+    /** Invariant: two adjacent chunks together have more than {@link #CHUNK_RANGES} ranges. */
+    private final Chunk[] chunks;
+
+    /** The number of the first range of each chunk, followed by the number of all ranges. */
+    private final int[] firstRanges;
 
     private final long offsets;
 
-    private OffsetRanges(long[] bounds) {
-        this.bounds = bounds;
+    /** At least one range, and at most {@link #CHUNK_RANGES}. */
+    private static final class Chunk {
+        /** The first offset of each range, and the one after its last. Invariant: strictly increasing. */
+        final long[] bounds;
+
+        final long offsets;
+
+        Chunk(long[] bounds) {
+            this.bounds = bounds;
+            long sum = 0;
+            for (int i = 0; i < bounds.length; i += 2) {
+                sum += bounds[i + 1] - bounds[i];
+            }
+            this.offsets = sum;
+        }
+
+        int size() {
+            return bounds.length / 2;
+        }
+
+        long from() {
+            return bounds[0];
+        }
+
+        long to() {
+            return bounds[bounds.length - 1];
+        }
+
+        /** Returns the number of the first range that ends after the offset. */
+        int search(long offset) {
+            int at = Arrays.binarySearch(bounds, offset);
+            return (at < 0 ? -at - 1 : at + 1) / 2;
+        }
+    }
+
+    private OffsetRanges(Chunk[] chunks) {
+        this.chunks = chunks;
+        this.firstRanges = new int[chunks.length + 1];
         long sum = 0;
-        for (int i = 0; i < bounds.length; i += 2) {
-            sum += bounds[i + 1] - bounds[i];
+        for (int i = 0; i < chunks.length; i++) {
+            firstRanges[i + 1] = firstRanges[i] + chunks[i].size();
+            sum += chunks[i].offsets;
         }
         this.offsets = sum;
     }
 
     /** Collects ranges in the order of their first offsets. */
     public static final class Builder {
+        private final List<Chunk> chunks = new ArrayList<>();
+
+        /** The ranges that follow the chunks. */
         private long[] bounds = new long[2];
+
         private int used;
+        private int size;
+        private long lastFrom;
+        private long lastTo = -1;
 
         public Builder() {}
 
@@ -34,35 +91,73 @@ public final class OffsetRanges {
          * @throws IllegalArgumentException if the range is empty, or begins before the previous one or before 0
          */
         public Builder add(long from, long to) {
-            if (to <= from || from < (used == 0 ? 0 : bounds[used - 2])) {
+            if (to <= from || from < lastFrom) {
                 throw new IllegalArgumentException(
                         "the range from " + from + " to " + to + " is empty or out of order");
             }
-            if (used > 0 && from <= bounds[used - 1]) {
-                bounds[used - 1] = Math.max(bounds[used - 1], to);
-                return this;
+            if (from > lastTo) {
+                if (used == 2 * CHUNK_RANGES) {
+                    closeChunk();
+                } else if (used == bounds.length) {
+                    bounds = Arrays.copyOf(bounds, 2 * used);
+                }
+                bounds[used++] = from;
+                bounds[used++] = to;
+                size++;
+                lastFrom = from;
+                lastTo = to;
+            } else if (to > lastTo) {
+                if (used == 0) {
+                    bounds = chunks.removeLast().bounds.clone();
+                    used = bounds.length;
+                }
+                bounds[used - 1] = to;
+                lastTo = to;
             }
-            if (used == bounds.length) {
-                bounds = Arrays.copyOf(bounds, 2 * used);
-            }
-            bounds[used++] = from;
-            bounds[used++] = to;
             return this;
+        }
+
+        /** Adds a chunk that begins after {@link #lastTo}, without copying it. */
+        private void share(Chunk chunk) {
+            closeChunk();
+            append(chunk);
+            size += chunk.size();
+            lastFrom = chunk.bounds[chunk.bounds.length - 2];
+            lastTo = chunk.to();
+        }
+
+        private void closeChunk() {
+            if (used > 0) {
+                append(new Chunk(Arrays.copyOf(bounds, used)));
+                used = 0;
+            }
+        }
+
+        private void append(Chunk chunk) {
+            if (chunks.isEmpty() || chunks.getLast().size() + chunk.size() > CHUNK_RANGES) {
+                chunks.add(chunk);
+                return;
+            }
+            long[] first = chunks.removeLast().bounds;
+            long[] both = Arrays.copyOf(first, first.length + chunk.bounds.length);
+            System.arraycopy(chunk.bounds, 0, both, first.length, chunk.bounds.length);
+            chunks.add(new Chunk(both));
         }
 
         /** Returns the number of ranges so far. */
         public int size() {
-            return used / 2;
+            return size;
         }
 
         public OffsetRanges build() {
-            return new OffsetRanges(Arrays.copyOf(bounds, used));
+            closeChunk();
+            return new OffsetRanges(chunks.toArray(Chunk[]::new));
         }
     }
 
     /** Returns the number of ranges. */
     public int size() {
-        return bounds.length / 2;
+        return firstRanges[chunks.length];
     }
 
     /** Returns the number of offsets in all ranges. */
@@ -72,18 +167,45 @@ public final class OffsetRanges {
 
     /** Returns the first offset of a range. */
     public long from(int range) {
-        return bounds[2 * range];
+        return bound(range, 0);
     }
 
     /** Returns the offset after the last one of a range. */
     public long to(int range) {
-        return bounds[2 * range + 1];
+        return bound(range, 1);
+    }
+
+    private long bound(int range, int side) {
+        int at = Arrays.binarySearch(firstRanges, range);
+        int chunk = at < 0 ? -at - 2 : at;
+        return chunks[chunk].bounds[2 * (range - firstRanges[chunk]) + side];
+    }
+
+    /** Returns the number of the first chunk that ends after the offset, or the number of chunks. */
+    private int searchChunk(long offset) {
+        int low = 0;
+        int high = chunks.length;
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (chunks[middle].to() <= offset) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
     }
 
     /** Returns the number of the first range that contains the offset or lies after it; {@link #size} if there is none. */
     private int search(long offset) {
-        int at = Arrays.binarySearch(bounds, offset);
-        return (at < 0 ? -at - 1 : at + 1) / 2;
+        int chunk = searchChunk(offset);
+        return firstRanges[chunk] + (chunk < chunks.length ? chunks[chunk].search(offset) : 0);
+    }
+
+    /** Returns the lowest offset from this one on that is in the set, or {@link Long#MAX_VALUE}. */
+    public long next(long offset) {
+        int range = search(offset);
+        return range < size() ? Math.max(offset, from(range)) : Long.MAX_VALUE;
     }
 
     /** Returns the lowest offset from this one on that is not in the set. */
@@ -100,44 +222,98 @@ public final class OffsetRanges {
 
     /** Returns the part of this set from {@code from} up to, but not including, {@code to}. */
     public OffsetRanges within(long from, long to) {
-        if (size() == 0 || (from <= from(0) && to >= to(size() - 1))) {
+        if (size() == 0 || (from <= chunks[0].from() && to >= chunks[chunks.length - 1].to())) {
             return this;
         }
         Builder part = new Builder();
-        for (int i = search(from); i < size() && Math.max(from, from(i)) < to; i++) {
-            part.add(Math.max(from, from(i)), Math.min(to, to(i)));
+        for (int at = searchChunk(from); at < chunks.length && Math.max(from, chunks[at].from()) < to; at++) {
+            Chunk chunk = chunks[at];
+            if (from <= chunk.from() && chunk.to() <= to) {
+                part.share(chunk);
+                continue;
+            }
+            for (int i = 2 * chunk.search(from); i < chunk.bounds.length && chunk.bounds[i] < to; i += 2) {
+                part.add(Math.max(from, chunk.bounds[i]), Math.min(to, chunk.bounds[i + 1]));
+            }
         }
-        return part.build();
+        return part.size() == 0 ? NONE : part.build();
     }
 
     public OffsetRanges union(OffsetRanges other) {
+        if (size() == 0 || other.size() == 0) {
+            return size() == 0 ? other : this;
+        }
         Builder both = new Builder();
-        int i = 0;
-        int j = 0;
-        while (i < size() || j < other.size()) {
-            if (j == other.size() || (i < size() && from(i) < other.from(j))) {
-                both.add(from(i), to(i));
-                i++;
+        Remainder left = new Remainder(chunks);
+        Remainder right = new Remainder(other.chunks);
+        while (Math.min(left.from(), right.from()) < Long.MAX_VALUE) {
+            if (left.from() < right.from()) {
+                left.moveTo(both, right.from());
             } else {
-                both.add(other.from(j), other.to(j));
-                j++;
+                right.moveTo(both, left.from());
             }
         }
         return both.build();
     }
 
+    /** The ranges of a set that a union has not taken yet. */
+    private static final class Remainder {
+        private final Chunk[] chunks;
+        private int chunk;
+        private int bound;
+
+        Remainder(Chunk[] chunks) {
+            this.chunks = chunks;
+        }
+
+        long from() {
+            return chunk < chunks.length ? chunks[chunk].bounds[bound] : Long.MAX_VALUE;
+        }
+
+        /** Moves the next range, or the whole next chunk if the other set, which continues at {@code otherFrom}, does not touch it. */
+        void moveTo(Builder target, long otherFrom) {
+            Chunk next = chunks[chunk];
+            if (bound == 0 && target.lastTo < next.from() && next.to() < otherFrom) {
+                target.share(next);
+                chunk++;
+                return;
+            }
+            target.add(next.bounds[bound], next.bounds[bound + 1]);
+            bound += 2;
+            if (bound == next.bounds.length) {
+                bound = 0;
+                chunk++;
+            }
+        }
+    }
+
+    private LongStream bounds() {
+        return Arrays.stream(chunks).flatMapToLong(chunk -> Arrays.stream(chunk.bounds));
+    }
+
     @Override
     public boolean equals(@Nullable Object other) {
-        return other instanceof OffsetRanges ranges && Arrays.equals(bounds, ranges.bounds);
+        if (this == other) {
+            return true;
+        }
+        if (!(other instanceof OffsetRanges ranges) || size() != ranges.size() || offsets != ranges.offsets) {
+            return false;
+        }
+        for (int i = 0; i < size(); i++) {
+            if (from(i) != ranges.from(i) || to(i) != ranges.to(i)) {
+                return false;
+            }
+        }
+        return true;
     }
 
     @Override
     public int hashCode() {
-        return Arrays.hashCode(bounds);
+        return bounds().mapToInt(Long::hashCode).reduce(1, (hash, next) -> 31 * hash + next);
     }
 
     @Override
     public String toString() {
-        return Arrays.toString(bounds);
+        return Arrays.toString(bounds().toArray());
     }
 }
