@@ -12,6 +12,7 @@ import io.walnut.node.backup.BackupCommand;
 import io.walnut.node.backup.CloneCommand;
 import io.walnut.node.backup.SnapshotCommand;
 import io.walnut.node.bench.ClusterBenchCommand;
+import io.walnut.node.bench.SoakBenchCommand;
 import io.walnut.node.certs.CertsCommand;
 import io.walnut.node.local.AotCacheCommand;
 import io.walnut.node.local.DemoCommand;
@@ -103,6 +104,7 @@ public final class Main {
                 new DownCommand(),
                 new DemoCommand(),
                 new ClusterBenchCommand(),
+                new SoakBenchCommand(),
                 new AotCacheCommand()));
         verbs.addAll(StorageCommand.all(Terminal.system()));
         ServiceLoader.load(Verb.class).forEach(verbs::add);

@@ -11,10 +11,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.ToDoubleFunction;
 import javax.imageio.ImageIO;
 import org.HdrHistogram.Histogram;
@@ -46,6 +48,9 @@ public final class Plot {
 
     /** Latencies in microseconds, of the part of a measurement that ends after so many seconds. */
     public record Interval(double seconds, double p50, double p99, double max) {}
+
+    /** A figure at several positive values of x. The title includes the unit. */
+    public record Curve(String title, List<Double> x, List<Double> y) {}
 
     private Plot(Path file) {
         this.file = file;
@@ -92,6 +97,28 @@ public final class Plot {
         Files.write(file, png(results));
     }
 
+    /** Draws each curve into a chart of its own, two side by side, with a logarithmic x axis and a y axis that includes 0. */
+    public void drawCurves(String xTitle, List<Curve> curves) throws IOException {
+        Files.write(file, png((curves.size() + 1) / 2, graphics -> {
+            for (int i = 0; i < curves.size(); i++) {
+                Graphics2D cell = (Graphics2D)
+                        graphics.create(i % 2 * CHART_WIDTH, i / 2 * CHART_HEIGHT, CHART_WIDTH, CHART_HEIGHT);
+                curveChart(xTitle, curves.get(i)).paint(cell, CHART_WIDTH, CHART_HEIGHT);
+                cell.dispose();
+            }
+        }));
+    }
+
+    private static XYChart curveChart(String xTitle, Curve curve) {
+        XYChart chart = chart(curve.title(), xTitle);
+        chart.setYAxisTitle("");
+        chart.getStyler().setLegendVisible(false);
+        chart.getStyler().setYAxisLogarithmic(false).setYAxisMin(Math.min(0, Collections.min(curve.y())));
+        chart.getStyler().setXAxisLogarithmic(true).setXAxisDecimalPattern("#,##0");
+        chart.addSeries(curve.title(), curve.x(), curve.y()).setMarker(SeriesMarkers.CIRCLE);
+        return chart;
+    }
+
     /** Returns the image. At least one series must have latencies. */
     public static byte[] png(List<Series> results) throws IOException {
         Map<String, List<Series>> workloads = new LinkedHashMap<>();
@@ -102,13 +129,19 @@ public final class Plot {
                         .add(result);
             }
         }
+        return png(workloads.size(), graphics -> paint(workloads, graphics));
+    }
+
+    private static byte[] png(int rows, Consumer<Graphics2D> painter) throws IOException {
         int width = 2 * CHART_WIDTH;
-        int height = workloads.size() * CHART_HEIGHT;
+        int height = rows * CHART_HEIGHT;
         try (ByteArrayOutputStream target = new ByteArrayOutputStream()) {
             BufferedImage image = new BufferedImage(width, height, BufferedImage.TYPE_INT_RGB);
             Graphics2D graphics = image.createGraphics();
             graphics.setRenderingHint(RenderingHints.KEY_ANTIALIASING, RenderingHints.VALUE_ANTIALIAS_ON);
-            paint(workloads, graphics);
+            graphics.setBackground(Color.WHITE);
+            graphics.clearRect(0, 0, width, height);
+            painter.accept(graphics);
             graphics.dispose();
             ImageIO.write(image, "png", target);
             return target.toByteArray();

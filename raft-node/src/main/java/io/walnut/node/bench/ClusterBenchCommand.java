@@ -156,14 +156,8 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     }
 
     private LocalCluster create() throws IOException {
-        Path own = Files.createTempDirectory(directory, "walnut-bench-");
-        try {
-            var settings = LocalCluster.Settings.ofNodes(ClusterPlan.NODES).heap(heap);
-            return LocalCluster.create(own, tls ? settings.tls(own) : settings);
-        } catch (IOException e) {
-            Files.deleteIfExists(own);
-            throw e;
-        }
+        var settings = LocalCluster.Settings.ofNodes(ClusterPlan.NODES).heap(heap);
+        return BenchFiles.createCluster(directory, own -> tls ? settings.tls(own) : settings);
     }
 
     private ClusterPlan plan() {
@@ -202,35 +196,16 @@ public final class ClusterBenchCommand implements Callable<Integer>, WalnutCli.B
     }
 
     private void checkFiles(ClusterPlan plan) throws IOException {
-        if (!isWritableDirectory(directory)) {
-            throw wrong("--dir is " + directory + "; expected an existing, writable directory");
-        }
+        CommandLine command = spec.commandLine();
+        BenchFiles.requireDirectory(command, directory);
         if (json != null) {
-            requireWritable("--json", json);
+            BenchFiles.requireWritable(command, "--json", json);
         }
         if (html != null) {
-            requireWritable("--html", html);
-            Plot.requireDrawing("--html", spec.commandLine());
+            BenchFiles.requireWritable(command, "--html", html);
+            Plot.requireDrawing("--html", command);
         }
-        long free = Files.getFileStore(directory).getUsableSpace();
-        if (free < plan.neededBytes()) {
-            throw new IOException(directory.toRealPath() + " has " + Figure.text(free / 1e9)
-                    + " GB free; this run needs about " + Figure.text(plan.neededBytes() / 1e9)
-                    + " GB. Choose another --dir or a shorter --window");
-        }
-    }
-
-    private void requireWritable(String option, Path file) {
-        boolean writable = Files.exists(file)
-                ? Files.isWritable(file) && !Files.isDirectory(file)
-                : isWritableDirectory(file.toAbsolutePath().getParent());
-        if (!writable) {
-            throw wrong(option + " is " + file + "; expected a writable file in an existing directory");
-        }
-    }
-
-    private static boolean isWritableDirectory(@Nullable Path path) {
-        return path != null && Files.isDirectory(path) && Files.isWritable(path);
+        BenchFiles.requireRoom(directory, plan.neededBytes(), "a shorter --window");
     }
 
     private ParameterException wrong(String message) {

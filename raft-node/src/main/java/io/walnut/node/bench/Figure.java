@@ -50,7 +50,7 @@ record Figure(ClusterPlan.Row row, String name, String workload, String unit, Li
 
     /** Formats a number with three significant digits, or as a whole number if that has more. */
     static String text(double value) {
-        return value >= 100
+        return Math.abs(value) >= 100
                 ? String.format(Locale.ROOT, "%,.0f", value)
                 : new BigDecimal(value, new MathContext(3)).stripTrailingZeros().toPlainString();
     }

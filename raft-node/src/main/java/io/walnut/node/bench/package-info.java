@@ -1,4 +1,4 @@
-/** The commands {@code walnut wal bench} and {@code walnut bench cluster}, which measure the engine and a local cluster. */
+/** The commands {@code wal bench}, {@code bench cluster} and {@code bench soak}, which measure the engine and local nodes. */
 @NullMarked
 package io.walnut.node.bench;
 
