@@ -92,7 +92,7 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage(
                     "io.walnut.wal",
-                    "io.walnut.wal.io..",
+                    "io.walnut.wal.io.uring..",
                     "io.walnut.wal.format..",
                     "io.walnut.wal.segment..",
                     "io.walnut.wal.recovery..",

@@ -70,7 +70,7 @@ public final class Upkeep implements AutoCloseable {
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
-        this.logsPerCommand = Math.min(4096, entryBytes / Long.BYTES);
+        this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
         this.bounds = new KeyCompaction.Bounds(Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES));
         repeat(retention, this::expire);
         repeat(compaction, this::compactWhatIsDue);
@@ -100,10 +100,7 @@ public final class Upkeep implements AutoCloseable {
     }
 
     private void expire() {
-        List<Long> due = pages.index().dueToExpire(tick());
-        for (int from = 0; from < due.size(); from += logsPerCommand) {
-            apply(new Command.Expire(clock.millis(), due.subList(from, Math.min(due.size(), from + logsPerCommand))));
-        }
+        pages.index().expiry(tick(), logsPerCommand).forEach(this::apply);
     }
 
     /** Returns the current time, after passing it to the state if that needs it. */

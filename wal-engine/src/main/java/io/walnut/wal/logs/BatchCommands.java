@@ -1,5 +1,6 @@
 package io.walnut.wal.logs;
 
+import java.util.concurrent.atomic.AtomicLong;
 import io.walnut.wal.logs.Command.Append;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.Command.OpenProducer;
@@ -29,8 +30,10 @@ final class BatchCommands {
     private final LogsById byId;
     private final NeededLsns needed;
     private final CursorCommands cursors;
+    private final AtomicLong batchesInHeap;
 
-    BatchCommands(LogsById byId, NeededLsns needed, CursorCommands cursors) {
+    BatchCommands(LogsById byId, NeededLsns needed, CursorCommands cursors, AtomicLong batchesInHeap) {
+        this.batchesInHeap = batchesInHeap;
         this.byId = byId;
         this.needed = needed;
         this.cursors = cursors;
@@ -70,7 +73,7 @@ final class BatchCommands {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
-            LogState log = byId.get(item.logId());
+            LogState log = byId.forChange(item.logId());
             if (log == null) {
                 outcomes.add(noLog(item));
                 continue;
@@ -78,13 +81,22 @@ final class BatchCommands {
             if (item.producerId() != 0 && log.unpack()) {
                 unpacked.add(log.id);
             }
-            AppendOutcome outcome = log.append(lsn, slot, item, timestampMs);
+            boolean hadBatches;
+            AppendOutcome outcome;
+            synchronized (log) {
+                // Batches in files do not count, because the maintenance may be about to find that all are dead.
+                hadBatches = log.hasBatchesInHeap();
+                outcome = log.append(lsn, slot, item, timestampMs);
+            }
             LogState oldest = unpacked.size() > MOST_UNPACKED ? byId.get(unpacked.remove()) : null;
             if (oldest != null) {
                 oldest.pack();
             }
-            if (outcome instanceof Appended && log.neededLsn == LogState.NEEDS_NONE) {
-                needed.update(log);
+            if (outcome instanceof Appended appended && !appended.duplicate()) {
+                batchesInHeap.incrementAndGet();
+                if (!hadBatches) {
+                    needed.update(log);
+                }
             }
             outcomes.add(outcome);
         }
@@ -159,7 +171,7 @@ final class BatchCommands {
     }
 
     private Result withProducers(long logId, BiFunction<LogState, Producers, Result> action) {
-        LogState log = byId.get(logId);
+        LogState log = byId.forChange(logId);
         return log == null
                 ? LogIndex.rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId)
                 : log.withProducers(producers -> action.apply(log, producers));

@@ -1,43 +1,59 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.Chunk.Key;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The offsets of a log and the locations of its batches. Takes about six bytes per batch, and little memory for a log with
- * few batches. Not thread-safe.
+ * The offsets of a log, and the locations of those of its live batches that are in the heap. These are the newest ones; all
+ * earlier ones are in index files, and {@link #filed} sums them up. Does no I/O. Not thread-safe.
  *
- * <p>The batches are stored in chunks of variable-length integers. New batches are added to the last chunk until it is full:
- *
- * <pre>
- *  chunk   base offset | base LSN | base timestamp | bytes of all earlier batches | batch ...
- *  batch   count | LSN - previous LSN | slot | timestamp - previous timestamp | bytes
- *  gap     0 | number of offsets                    in front of a batch, where a compaction has removed whole batches
- * </pre>
- *
- * {@link LogState} extends this class instead of having a field of this type, which saves one object for each of perhaps a
+ * <p>{@link LogState} extends this class instead of having a field of this type, which saves one object for each of perhaps a
  * million logs.
  */
-abstract class BatchIndex {
-    private static final int CHUNK_BYTES = 320;
+class BatchIndex {
     private static final int SMALL_BYTES = 64;
     private static final byte[] EMPTY = {};
-    private static final byte[][] NO_CHUNKS = {};
 
     private long startOffset;
     private long endOffset;
     private long lastTimestampMs; // of the last batch, even if it was trimmed; 0 if there never was one
-    private long lastLsn;
+    private long lastLsn; // no batch has a higher one
     private byte[] newest = EMPTY; // the chunk to which batches are added
     private int newestBytes; // number of bytes used in it
-    private int chunkCount;
-    private byte[][] chunks = NO_CHUNKS; // the chunks before it, of which there are chunkCount
+    private Closed closed = Closed.NONE;
+
+    /** Null if no live batch is in a file. */
+    @Nullable
+    FiledBatches filed;
+
+    /**
+     * The chunks before the newest, with the number and the total length of their batches. The first {@code size} elements never
+     * change, so copies of the index share the array.
+     */
+    @SuppressWarnings("ArrayRecordComponent")
+    private record Closed(byte[][] chunks, int size, long batches, long bytes) {
+        static final Closed NONE = new Closed(new byte[0][], 0, 0, 0);
+    }
+
+    BatchIndex() {}
+
+    /** Creates a copy in constant time. Batches may be dropped from it, but not added. */
+    BatchIndex(BatchIndex other) {
+        startOffset = other.startOffset;
+        endOffset = other.endOffset;
+        lastTimestampMs = other.lastTimestampMs;
+        lastLsn = other.lastLsn;
+        newest = other.newestBytes == 0 ? EMPTY : Arrays.copyOf(other.newest, other.newestBytes);
+        newestBytes = other.newestBytes;
+        closed = other.closed;
+        filed = other.filed;
+    }
 
     final long startOffset() {
         return startOffset;
@@ -51,6 +67,10 @@ abstract class BatchIndex {
         return lastTimestampMs;
     }
 
+    final long lastLsn() {
+        return lastLsn;
+    }
+
     /** Sets the bounds of a log that is loaded from an image, after its batches were added. */
     final void restore(long start, long end, long lastAppendMs) {
         if (end != endOffset) {
@@ -61,56 +81,37 @@ abstract class BatchIndex {
         lastTimestampMs = lastAppendMs;
     }
 
+    final void restoreFiled(FiledBatches batches, long highestLsn) {
+        filed = batches;
+        if (!hasBatchesInHeap()) {
+            lastLsn = highestLsn;
+        }
+    }
+
     private void closeChunk() {
         if (newestBytes == 0) {
             return;
         }
-        if (chunkCount == chunks.length) {
-            chunks = Arrays.copyOf(chunks, Math.max(4, chunkCount * 2));
-        }
-        chunks[chunkCount++] = Arrays.copyOf(newest, newestBytes);
+        byte[][] chunks = closed.size < closed.chunks.length
+                ? closed.chunks
+                : Arrays.copyOf(closed.chunks, Math.max(4, closed.size * 2));
+        chunks[closed.size] = Arrays.copyOf(newest, newestBytes);
+        closed = new Closed(chunks, closed.size + 1, batchesInHeap(), bytesInHeap());
         newestBytes = 0;
     }
 
     /** Adds the next batch. It must not start before the end of the last one, and its LSN and time must not be lower. */
     final void add(BatchLocation batch) {
-        if (newestBytes >= CHUNK_BYTES) {
+        if (newestBytes >= Chunk.FULL_BYTES) {
             closeChunk();
         }
-        long before = newestBytes > 0 || chunkCount == 0 ? 0 : bytesThrough(chunks[chunkCount - 1]);
-        boolean first = newestBytes == 0;
-        long lsnDelta = first ? 0 : batch.lsn() - lastLsn;
-        long timeDelta = first ? 0 : batch.timestampMs() - lastTimestampMs;
-        long gap = first ? 0 : batch.baseOffset() - endOffset;
-        int needed = newestBytes
-                + (gap == 0 ? 0 : 1 + Varint.size(gap))
-                + Varint.size(batch.count())
-                + Varint.size(lsnDelta)
-                + Varint.size(batch.slot())
-                + Varint.size(timeDelta)
-                + Varint.size(batch.bytes());
-        if (first) {
-            needed += Varint.size(batch.baseOffset())
-                    + Varint.size(batch.lsn())
-                    + Varint.size(batch.timestampMs())
-                    + Varint.size(before);
+        if (newestBytes == 0) {
+            makeRoom(Chunk.sizeOfFirst(batch));
+            newestBytes = Chunk.putFirst(newest, batch);
+        } else {
+            makeRoom(newestBytes + Chunk.sizeOfNext(batch, endOffset, lastLsn, lastTimestampMs));
+            newestBytes = Chunk.putNext(newest, newestBytes, batch, endOffset, lastLsn, lastTimestampMs);
         }
-        makeRoom(needed);
-        int at = newestBytes;
-        if (first) {
-            at = Varint.put(newest, at, batch.baseOffset());
-            at = Varint.put(newest, at, batch.lsn());
-            at = Varint.put(newest, at, batch.timestampMs());
-            at = Varint.put(newest, at, before);
-        }
-        if (gap > 0) {
-            at = Varint.put(newest, Varint.put(newest, at, 0), gap);
-        }
-        at = Varint.put(newest, at, batch.count());
-        at = Varint.put(newest, at, lsnDelta);
-        at = Varint.put(newest, at, batch.slot());
-        at = Varint.put(newest, at, timeDelta);
-        newestBytes = Varint.put(newest, at, batch.bytes());
         endOffset = batch.endOffset();
         lastLsn = batch.lsn();
         lastTimestampMs = batch.timestampMs();
@@ -121,241 +122,197 @@ abstract class BatchIndex {
         if (needed > newest.length) {
             int length = needed <= SMALL_BYTES
                     ? (needed + 7) & ~7
-                    : Math.max(needed, Math.min(newest.length * 2, CHUNK_BYTES + SMALL_BYTES));
+                    : Math.max(needed, Math.min(newest.length * 3 / 2, Chunk.FULL_BYTES + SMALL_BYTES));
             newest = Arrays.copyOf(newest, length);
         }
     }
 
-    /** Iterates over the batches of a chunk; the fields are those of the current batch. */
-    private static final class Walk {
-        private final Varint.Reader values;
-        private long nextOffset;
-        private long lsn;
-        private long timestampMs;
-        private long bytesBefore;
-        private int slot;
-        private int count;
-        private int bytes;
-
-        Walk(byte[] chunk, int end) {
-            values = new Varint.Reader(chunk, end);
-            nextOffset = values.next();
-            lsn = values.next();
-            timestampMs = values.next();
-            bytesBefore = values.next();
-        }
-
-        boolean next() {
-            bytesBefore += bytes;
-            bytes = 0;
-            if (!values.hasNext()) {
-                return false;
-            }
-            count = (int) values.next();
-            if (count == 0) {
-                nextOffset += values.next();
-                count = (int) values.next();
-            }
-            lsn += values.next();
-            slot = (int) values.next();
-            timestampMs += values.next();
-            bytes = (int) values.next();
-            nextOffset += count;
-            return true;
-        }
-
-        BatchLocation batch() {
-            return new BatchLocation(lsn, slot, nextOffset - count, count, timestampMs, bytes);
-        }
+    private int chunks() {
+        return closed.size + (newestBytes > 0 ? 1 : 0);
     }
 
-    private static long bytesThrough(byte[] chunk) {
-        Walk walk = new Walk(chunk, chunk.length);
-        while (walk.next()) {}
-        return walk.bytesBefore;
+    private Chunk chunk(int number) {
+        return number < closed.size ? new Chunk(closed.chunks[number]) : new Chunk(newest, 0, newestBytes);
     }
 
-    private int allChunks() {
-        return chunkCount + (newestBytes > 0 ? 1 : 0);
-    }
-
-    private Walk walk(int chunk) {
-        return chunk < chunkCount ? new Walk(chunks[chunk], chunks[chunk].length) : new Walk(newest, newestBytes);
-    }
-
-    /**
-     * Finds the chunk in which to start a search: the last one that does not begin after the target, or 0.
-     *
-     * @param isAfter whether the start of a chunk lies after the target; if true for a chunk, it is true for all later ones
-     */
-    private int chunkOf(Predicate<Walk> isAfter) {
+    /** Returns the chunk in which to start a search: the last one that begins below the value, or 0. */
+    private int chunkOf(Key key, long value) {
         int low = 0;
-        int high = allChunks() - 1;
+        int high = chunks() - 1;
         while (low < high) {
             int middle = (low + high + 1) >>> 1;
-            if (isAfter.test(walk(middle))) {
-                high = middle - 1;
-            } else {
+            if (chunk(middle).first(key) < value) {
                 low = middle;
+            } else {
+                high = middle - 1;
             }
         }
         return low;
     }
 
-    /** Returns the first batch that matches, searching from a chunk on, or null. Ignores batches that were trimmed. */
-    private @Nullable Walk first(int chunk, Predicate<Walk> matches) {
-        for (int i = chunk; i < allChunks(); i++) {
-            Walk walk = walk(i);
-            while (walk.next()) {
-                if (walk.nextOffset > startOffset && matches.test(walk)) {
-                    return walk;
-                }
+    /** Passes on the batches in the heap from the first one that reaches a key, until the visitor returns false. */
+    final void visitHeap(Key key, long value, Predicate<Chunk> visitor) {
+        int number = chunkOf(key, value);
+        while (number < chunks() && chunk(number).visit(key, value, visitor)) {
+            number++;
+        }
+    }
+
+    /** Passes on all batches in the heap, in order. */
+    final void eachInHeap(Consumer<Chunk> visitor) {
+        visitHeap(Key.OFFSET, 0, batch -> {
+            visitor.accept(batch);
+            return true;
+        });
+    }
+
+    final boolean hasBatchesInHeap() {
+        return chunks() > 0;
+    }
+
+    final long batchesInHeap() {
+        long batches = closed.batches;
+        if (newestBytes > 0) {
+            for (Chunk chunk = chunk(closed.size); chunk.next(); ) {
+                batches++;
             }
         }
-        return null;
+        return batches;
+    }
+
+    final long bytesInHeap() {
+        long bytes = closed.bytes;
+        if (newestBytes > 0) {
+            for (Chunk chunk = chunk(closed.size); chunk.next(); ) {
+                bytes += chunk.bytes;
+            }
+        }
+        return bytes;
+    }
+
+    /** Returns the offset below which batches are looked up in files. */
+    final long heapOffset() {
+        return hasBatchesInHeap() ? chunk(0).baseOffset() : endOffset;
+    }
+
+    /** Returns an LSN below which the log has no live batch, or {@link LogState#NEEDS_NONE}. Exact unless removals are pending. */
+    final long firstLsn() {
+        FiledBatches known = filed;
+        return known != null ? known.firstLsn() : hasBatchesInHeap() ? chunk(0).lsn : LogState.NEEDS_NONE;
+    }
+
+    /** Returns the time of the batch at {@link #firstLsn}, or {@link Long#MAX_VALUE}. */
+    final long firstTimestampMs() {
+        FiledBatches known = filed;
+        return known != null ? known.firstTimestampMs() : hasBatchesInHeap() ? chunk(0).timestampMs : Long.MAX_VALUE;
     }
 
     /**
-     * Returns up to {@code limit} batches from the one that contains {@code offset} on, or from the start of the log if that
-     * is higher.
+     * Removes the batches that a trim or a compaction has left without records. Those in the heap go at once and are passed to
+     * {@code dropped}. For those in files, the removal becomes pending.
+     *
+     * @param offsets the offsets that are live before and may not be afterwards
      */
-    final List<BatchLocation> from(long offset, int limit) {
-        long from = Math.max(offset, startOffset);
-        if (from >= endOffset || limit < 1) {
-            return List.of();
-        }
-        var found = new ArrayList<BatchLocation>(Math.min(limit, 10));
-        for (int i = chunkOf(walk -> walk.nextOffset > from); i < allChunks() && found.size() < limit; i++) {
-            Walk walk = walk(i);
-            while (found.size() < limit && walk.next()) {
-                if (walk.nextOffset > from) {
-                    found.add(walk.batch());
-                }
-            }
-        }
-        return found;
-    }
-
-    /** Passes all batches that are not completely trimmed to {@code taker}, in order. */
-    final void each(Consumer<BatchLocation> taker) {
-        for (int i = 0; i < allChunks(); i++) {
-            Walk walk = walk(i);
-            while (walk.next()) {
-                if (walk.nextOffset > startOffset) {
-                    taker.accept(walk.batch());
-                }
-            }
-        }
-    }
-
-    /** Returns the number of batches that {@link #each} passes on. */
-    final long count() {
-        long count = 0;
-        for (int i = 0; i < allChunks(); i++) {
-            Walk walk = walk(i);
-            while (walk.next()) {
-                count += walk.nextOffset > startOffset ? 1 : 0;
-            }
-        }
-        return count;
-    }
-
-    /** Returns the total length of the batches that are not completely trimmed. */
-    final long bytes() {
-        if (startOffset == endOffset) {
-            return 0;
-        }
-        Walk first = first(0, walk -> true);
-        return first == null ? 0 : totalBytes() - first.bytesBefore;
-    }
-
-    /** Returns the total length of all batches, on the same scale as {@code bytesBefore}. */
-    private long totalBytes() {
-        Walk last = walk(allChunks() - 1);
-        while (last.next()) {}
-        return last.bytesBefore;
-    }
-
-    /** Returns the offset of the first batch appended at or after a time, or the end of the log if there is none. */
-    final long offsetAt(long timestampMs) {
-        if (startOffset == endOffset || timestampMs > lastTimestampMs) {
-            return endOffset;
-        }
-        // Start in the last chunk that begins before that time, because it may end with batches of the same time.
-        Walk found = first(chunkOf(walk -> walk.timestampMs >= timestampMs), walk -> walk.timestampMs >= timestampMs);
-        return found == null ? endOffset : Math.max(startOffset, found.nextOffset - found.count);
-    }
-
-    /**
-     * Returns the offset to which the log must be trimmed so that at most {@code maxBytes} are left. Always keeps the newest
-     * batch.
-     */
-    final long offsetKeeping(long maxBytes) {
-        if (allChunks() == 0) {
-            return endOffset;
-        }
-        long end = totalBytes();
-        Walk found = first(
-                chunkOf(walk -> end - walk.bytesBefore <= maxBytes),
-                walk -> end - walk.bytesBefore <= maxBytes || walk.nextOffset == endOffset);
-        return found == null ? endOffset : Math.max(startOffset, found.nextOffset - found.count);
-    }
-
-    /** Removes the records below {@code offset}, which must lie between the start and the end of the log. */
-    final void dropBefore(long offset) {
-        startOffset = offset;
-        if (startOffset == endOffset) {
-            clear();
+    final void remove(LiveOffsets before, LiveOffsets after, OffsetRanges offsets, Consumer<Chunk> dropped) {
+        startOffset = after.start();
+        if (offsets.size() == 0) {
             return;
         }
-        int dead = chunkOf(walk -> walk.nextOffset > offset);
-        if (dead > 0) {
-            chunks = Arrays.copyOfRange(chunks, dead, Math.max(dead, chunkCount));
-            chunkCount = chunks.length;
+        long heapOffset = heapOffset();
+        if (filed != null && offsets.from(0) < heapOffset) {
+            filed = filed.with(new FiledBatches.Removal(before, after, offsets.within(0, heapOffset), heapOffset));
+        }
+        if (hasBatchesInHeap() && offsets.to(offsets.size() - 1) > heapOffset) {
+            dropFromHeap(after, offsets, dropped);
         }
     }
 
-    private void clear() {
-        chunks = NO_CHUNKS;
-        chunkCount = 0;
-        newest = EMPTY;
-        newestBytes = 0;
-    }
-
-    /** Removes the batches that have no record outside these ranges. */
-    final void dropAll(OffsetRanges removed) {
-        long end = endOffset;
-        long lastAppendMs = lastTimestampMs;
-        List<Walk> old = IntStream.range(0, allChunks()).mapToObj(this::walk).toList();
-        clear();
-        for (Walk walk : old) {
-            while (walk.next()) {
-                if (removed.skip(Math.max(startOffset, walk.nextOffset - walk.count)) < walk.nextOffset) {
-                    add(walk.batch());
+    /** Encodes only those chunks again that have one of the offsets. */
+    private void dropFromHeap(LiveOffsets live, OffsetRanges offsets, Consumer<Chunk> dropped) {
+        List<byte[]> old = Arrays.asList(closed.chunks).subList(0, closed.size);
+        List<byte[]> kept = new ArrayList<>(closed.size);
+        long batches = batchesInHeap();
+        long bytes = bytesInHeap();
+        var run = new BatchIndex(); // what is left of the chunks before the next one
+        int next = 0;
+        for (int range = 0; range < offsets.size() && next < chunks(); range++) {
+            int first = chunkOf(Key.OFFSET, offsets.from(range) + 1);
+            if (first > next) {
+                run.closeChunk();
+                run.moveClosedTo(kept);
+                kept.addAll(old.subList(next, first));
+                next = first;
+            }
+            for (int last = chunkOf(Key.OFFSET, offsets.to(range)); next <= last; next++) {
+                for (Chunk chunk = chunk(next); chunk.next(); ) {
+                    if (live.include(chunk)) {
+                        run.add(chunk.batch());
+                    } else {
+                        batches--;
+                        bytes -= chunk.bytes;
+                        dropped.accept(chunk);
+                    }
                 }
             }
         }
-        restore(startOffset, end, lastAppendMs);
+        boolean withNewest = next > closed.size;
+        if (!withNewest || run.endOffset != endOffset) {
+            run.closeChunk();
+        }
+        run.moveClosedTo(kept);
+        if (withNewest) {
+            newest = run.newestBytes == 0 ? EMPTY : run.newest;
+            newestBytes = run.newestBytes;
+        } else {
+            kept.addAll(old.subList(next, closed.size));
+        }
+        closed = Closed.NONE;
+        if (!kept.isEmpty()) {
+            closed = new Closed(
+                    kept.toArray(new byte[0][]), kept.size(), batches - batchesInHeap(), bytes - bytesInHeap());
+        }
     }
 
-    /** Returns whether each offset of the log is in a batch or in these ranges, and no batch lies beyond the end. */
+    private void moveClosedTo(List<byte[]> chunks) {
+        chunks.addAll(Arrays.asList(closed.chunks).subList(0, closed.size));
+        closed = Closed.NONE;
+    }
+
+    /** Drops the batches below an LSN from the heap, because a file has them now. Returns their number. */
+    final long moveToFiles(long lsn) {
+        if (!hasBatchesInHeap() || chunk(0).lsn >= lsn) {
+            return 0;
+        }
+        var rest = new BatchIndex();
+        visitHeap(Key.LSN, lsn, batch -> {
+            rest.add(batch.batch());
+            return true;
+        });
+        if (rest.endOffset != endOffset) {
+            rest.closeChunk();
+        }
+        long batches = batchesInHeap() - rest.batchesInHeap();
+        long bytes = bytesInHeap() - rest.bytesInHeap();
+        filed = filed != null
+                ? filed.plus(bytes)
+                : new FiledBatches(chunk(0).lsn, chunk(0).timestampMs, bytes, List.of());
+        closed = rest.closed;
+        newest = rest.newest;
+        newestBytes = rest.newestBytes;
+        return batches;
+    }
+
+    /** Returns whether each offset of the log is in a batch, in a file or in these ranges, and no batch lies beyond the end. */
     final boolean hasAllBut(OffsetRanges removed) {
-        long next = startOffset;
-        for (int i = 0; i < allChunks(); i++) {
-            Walk walk = walk(i);
-            while (walk.next()) {
-                if (removed.skip(next) < walk.nextOffset - walk.count) {
+        long next = filed == null ? startOffset : heapOffset();
+        for (int i = 0; i < chunks(); i++) {
+            for (Chunk chunk = chunk(i); chunk.next(); ) {
+                if (removed.skip(next) < chunk.baseOffset()) {
                     return false;
                 }
-                next = walk.nextOffset;
+                next = chunk.endOffset;
             }
         }
         return removed.skip(next) == endOffset;
-    }
-
-    /** Returns the LSN of the first batch that is not completely trimmed, or {@link LogState#NEEDS_NONE}. */
-    final long firstLsn() {
-        List<BatchLocation> first = from(startOffset, 1);
-        return first.isEmpty() ? LogState.NEEDS_NONE : first.getFirst().lsn();
     }
 }

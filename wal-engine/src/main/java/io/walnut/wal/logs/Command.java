@@ -192,11 +192,29 @@ public sealed interface Command {
 
     /**
      * Trims and seals logs as their settings require at a time. What is due is decided when the command is applied, so appends and
-     * changes of settings that came first are respected.
+     * changes of settings that came first are respected. From version 3 of the state on, the limits on age and bytes need {@link
+     * Retain}, because applying a command must not read index files.
      */
     record Expire(long timestampMs, List<Long> logIds) implements Command {
         public Expire {
             logIds = List.copyOf(logIds);
+        }
+    }
+
+    /** Does what {@link Expire} does, with the offsets that the creator of the command has looked up for age and bytes. */
+    record Retain(long timestampMs, List<Due> logs) implements Command {
+        /** Length of a log in the command. */
+        public static final int DUE_BYTES = 4 * Long.BYTES;
+
+        /**
+         * What is due in one log. The offset is ignored unless the settings of the log still lead to the same limits.
+         *
+         * @param cutoffMs the stored time below which batches are too old, or 0 if their age has no limit
+         */
+        public record Due(long logId, long beforeOffset, long cutoffMs, long maxBytes) {}
+
+        public Retain {
+            logs = List.copyOf(logs);
         }
     }
 
@@ -227,7 +245,7 @@ public sealed interface Command {
         return switch (this) {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
-            case Rewind _ -> 3;
+            case Rewind _, Retain _ -> 3;
         };
     }
 

@@ -116,6 +116,16 @@ final class CommandCodec {
                 logIds.forEach(target::putLong);
                 yield target.flip();
             }
+            case Command.Retain(long timestampMs, List<Command.Retain.Due> logs) -> {
+                ByteBuffer target = allocate(20, 8 + 4 + Command.Retain.DUE_BYTES * logs.size())
+                        .putLong(timestampMs)
+                        .putInt(logs.size());
+                logs.forEach(due -> target.putLong(due.logId())
+                        .putLong(due.beforeOffset())
+                        .putLong(due.cutoffMs())
+                        .putLong(due.maxBytes()));
+                yield target.flip();
+            }
             case Compact compact -> compact(compact);
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
             case Rewind(long timestampMs) ->

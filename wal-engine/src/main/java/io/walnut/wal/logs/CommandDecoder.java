@@ -110,6 +110,13 @@ final class CommandDecoder {
                 }
                 yield new Rewind(first);
             }
+            case 20 -> {
+                var logs = new ArrayList<Command.Retain.Due>();
+                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                    logs.add(new Command.Retain.Due(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64()));
+                }
+                yield new Command.Retain(first, logs);
+            }
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
     }

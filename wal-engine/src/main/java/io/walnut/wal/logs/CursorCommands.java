@@ -33,7 +33,7 @@ final class CursorCommands {
             }
         }
         for (CursorMove move : moves) {
-            Objects.requireNonNull(byId.get(move.logId())).withCursors(cursors -> {
+            Objects.requireNonNull(byId.forChange(move.logId())).withCursors(cursors -> {
                 cursors.move(move, timestampMs);
                 return null;
             });
@@ -92,7 +92,7 @@ final class CursorCommands {
      */
     Result lease(long lsn, Lease lease) {
         long timestampMs = lease.timestampMs();
-        LogState log = byId.get(lease.logId());
+        LogState log = byId.forChange(lease.logId());
         Result refused = refuse(lease.logId(), log, lease.cursor(), 0);
         if (refused == null && log != null) {
             refused = refusal(log, log.withCursors(cursors -> cursors.check(lease, timestampMs)));

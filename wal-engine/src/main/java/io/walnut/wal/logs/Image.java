@@ -9,25 +9,27 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 
 /**
- * The encoding of the state of all logs. Equal states have equal bytes. Big endian; {@code v} is a variable-length integer in
+ * The encoding of the state of all logs. Equal states without index files have equal bytes. Big endian; {@code v} is a variable-length integer in
  * base 128:
  *
  * <pre>
- *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | logs i32 | log ...
+ *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | logs i32 | log ...
  *  | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
+ *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
- *            4 policy
- *            | batches v | batch ... | producers v | producer ... | extras, if flagged | policy, if flagged
+ *            4 policy, 8 filed
+ *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one
+ *  filed     first LSN v | last LSN v | first timestamp v | bytes v
  *  producer  id i64 | epoch i32 | next sequence v | opened v | ended v | (epoch i32 | records + 1 v) ...
  *            | window v | (sequence v | count v | offset v | timestamp v) ...
  *  extras    age ms v | records v | bytes v | idle ms v | writer epoch v | cursors v | cursor ...
@@ -36,7 +38,8 @@ import java.util.zip.CheckedOutputStream;
  *            | ranges v | (distance from the previous one v | length v) ... | clean offset v | compacted v | expires v
  * </pre>
  *
- * The version of an image is that of its state plus one. Only version 4 has the rewinds. From version 3 on, the producers of a log are followed by the offset below which
+ * The version of an image is that of its state plus one. Only version 4 has the rewinds, the files and {@code filed}; its
+ * {@code batches} are those that are not in files. From version 3 on, the producers of a log are followed by the offset below which
  * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
  * Version 1 also lacks the {@code bytes} of batches, and the extras.
  */
@@ -47,16 +50,22 @@ final class Image {
     static final int SEALED = 1;
     static final int EXTRAS = 2;
     static final int POLICY = 4;
+    static final int FILED = 8;
     private static final int BUFFER_BYTES = 1 << 16;
     static final BatchLocation NO_BATCH = new BatchLocation(0, 0, 0, 0, 0, 0);
 
     private Image() {}
 
     /** The fields of an image in front of the logs. */
-    record Header(int version, long nextLogId, long lastTimestampMs, Rewinds rewinds) {}
+    record Header(int version, long nextLogId, long lastTimestampMs, Rewinds rewinds, List<IndexFile> files, long filedLsn) {}
+
+    /** Supplies copies of the logs, sorted by id and without pending removals. */
+    interface Source {
+        LogState next();
+    }
 
     /** Writes the logs one by one, sorted by id, without collecting their batches in memory. */
-    static void write(OutputStream target, Header header, Iterator<LogState> logs, int count) throws IOException {
+    static void write(OutputStream target, Header header, Source logs, int count) throws IOException {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
         DataOutputStream out =
@@ -71,9 +80,19 @@ final class Image {
                 out.writeLong(step.fromMs());
                 out.writeLong(step.toMs());
             }
+            out.writeLong(header.filedLsn());
+            out.writeInt(header.files().size());
+            for (IndexFile file : header.files()) {
+                out.writeLong(file.fromLsn);
+                out.writeLong(file.toLsn);
+                out.writeLong(file.id);
+                out.writeInt(file.blocks);
+                out.writeLong(file.batches);
+                out.writeLong(file.deadBatches);
+            }
         }
         out.writeInt(count);
-        while (logs.hasNext()) {
+        for (int i = 0; i < count; i++) {
             write(out, logs.next(), version);
         }
         out.flush(); // the checksum only includes bytes that have left the buffer
@@ -82,7 +101,8 @@ final class Image {
     }
 
     private static void write(DataOutputStream out, LogState log, int version) throws IOException {
-        LogDetails details = log.details();
+        LogDetails details = log.details(0);
+        FiledBatches filed = log.filed;
         LogInfo info = details.info();
         boolean extras = !details.settings().equals(LogSettings.KEEP_ALL)
                 || details.writerEpoch() != Command.NO_EPOCH
@@ -95,11 +115,12 @@ final class Image {
         putVarint(out, info.lastAppendMs());
         putVarint(out, info.startOffset());
         putVarint(out, info.endOffset());
-        out.writeByte((info.sealed() ? SEALED : 0) | (extras ? EXTRAS : 0) | (policy ? POLICY : 0));
-        putVarint(out, log.liveBatches());
+        out.writeByte((info.sealed() ? SEALED : 0) | (extras ? EXTRAS : 0) | (policy ? POLICY : 0) | (filed != null ? FILED : 0));
+        putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};
         try {
-            log.eachLiveBatch(batch -> {
+            log.eachInHeap(chunk -> {
+                BatchLocation batch = chunk.batch();
                 try {
                     write(out, batch, before[0]);
                 } catch (IOException e) {
@@ -109,6 +130,12 @@ final class Image {
             });
         } catch (UncheckedIOException e) {
             throw e.getCause();
+        }
+        if (filed != null) {
+            putVarint(out, filed.firstLsn());
+            putVarint(out, log.lastLsn());
+            putVarint(out, filed.firstTimestampMs());
+            putVarint(out, filed.bytes());
         }
         write(out, log.producers(), version);
         if (extras) {

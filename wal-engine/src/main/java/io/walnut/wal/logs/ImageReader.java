@@ -36,22 +36,8 @@ final class ImageReader {
     static Header read(InputStream source, Taker logs) throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
         try {
-            for (byte expected : MAGIC) {
-                if (in.u8() != expected) {
-                    throw new MalformedException("image: does not start with WLOGS");
-                }
-            }
-            int version = in.u8();
-            if (version < OLDEST_VERSION || version > VERSION) {
-                String message =
-                        "image: version " + version + ", this program supports " + OLDEST_VERSION + " to " + VERSION;
-                if (version > VERSION && in.endsWithChecksum()) {
-                    throw new NewerImageException(message);
-                }
-                throw new MalformedException(message);
-            }
-            Header header = new Header(
-                    Math.max(1, version - 1), in.i64(), in.i64(), version > 3 ? readRewinds(in) : Rewinds.NONE);
+            int version = readVersion(in);
+            Header header = readHeader(in, version);
             int count = in.i32();
             if (count < 0) {
                 throw new MalformedException("image: " + count + " logs");
@@ -78,6 +64,61 @@ final class ImageReader {
         } catch (EOFException e) {
             throw new MalformedException("image: truncated");
         }
+    }
+
+    /** Reads only the header, which no checksum protects yet. */
+    static Header readHeader(InputStream source) throws IOException, MalformedException {
+        ImageInput in = new ImageInput(source);
+        try {
+            return readHeader(in, readVersion(in));
+        } catch (EOFException e) {
+            throw new MalformedException("image: truncated");
+        }
+    }
+
+    private static int readVersion(ImageInput in) throws IOException, MalformedException {
+            for (byte expected : MAGIC) {
+                if (in.u8() != expected) {
+                    throw new MalformedException("image: does not start with WLOGS");
+                }
+            }
+            int version = in.u8();
+            if (version < OLDEST_VERSION || version > VERSION) {
+                String message =
+                        "image: version " + version + ", this program supports " + OLDEST_VERSION + " to " + VERSION;
+                if (version > VERSION && in.endsWithChecksum()) {
+                    throw new NewerImageException(message);
+                }
+                throw new MalformedException(message);
+            }
+        return version;
+    }
+
+    private static Header readHeader(ImageInput in, int version) throws IOException, MalformedException {
+        long nextLogId = in.i64();
+        long lastTimestampMs = in.i64();
+        if (version < 4) {
+            return new Header(Math.max(1, version - 1), nextLogId, lastTimestampMs, Rewinds.NONE, List.of(), 0);
+        }
+        Rewinds rewinds = readRewinds(in);
+        long filedLsn = in.i64();
+        List<IndexFile> files = new ArrayList<>();
+        int count = in.i32();
+        if (count < 0 || filedLsn < 0) {
+            throw new MalformedException("image: " + count + " index files up to LSN " + filedLsn);
+        }
+        long endLsn = 0;
+        for (int i = 0; i < count; i++) {
+            var file = new IndexFile(in.i64(), in.i64(), in.i64(), in.i32(), in.i64());
+            file.deadBatches = in.i64();
+            if (file.fromLsn < endLsn || file.toLsn <= file.fromLsn || file.toLsn > filedLsn || file.blocks < 1) {
+                throw new MalformedException("image: the index file " + file.name + " of " + file.blocks
+                        + " blocks, expected one between the LSNs " + endLsn + " and " + filedLsn);
+            }
+            endLsn = file.toLsn;
+            files.add(file);
+        }
+        return new Header(version - 1, nextLogId, lastTimestampMs, rewinds, files, filedLsn);
     }
 
     private static Rewinds readRewinds(ImageInput in) throws IOException, MalformedException {
@@ -110,11 +151,16 @@ final class ImageReader {
         if (LogName.problem(name).isPresent()
                 || start < 0
                 || end < start
-                || flags > (version == 1 ? SEALED : SEALED | EXTRAS | (version > 2 ? POLICY : 0))) {
+                || flags > (version == 1 ? SEALED : SEALED | EXTRAS | (version > 2 ? POLICY : 0) | (version > 3 ? Image.FILED : 0))) {
             throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
-        readBatches(in, log, version);
+        readBatches(in, log, version, start);
+        if ((flags & Image.FILED) != 0) {
+            long firstLsn = in.varint();
+            long lastLsn = in.varint();
+            log.restoreFiled(new FiledBatches(firstLsn, in.varint(), in.varint(), List.of()), lastLsn);
+        }
         Producers producers = readProducers(in, id, version);
         LogInfo info = new LogInfo(id, name, start, end, (flags & SEALED) != 0, log.createdMs, lastAppend);
         Map<String, CursorState> cursors = new TreeMap<>();
@@ -151,7 +197,7 @@ final class ImageReader {
         return ranges.build();
     }
 
-    private static void readBatches(ImageInput in, LogState log, int version) throws IOException, MalformedException {
+    private static void readBatches(ImageInput in, LogState log, int version, long start) throws IOException, MalformedException {
         // Memory is allocated only as bytes arrive, so a wrong count leads to the end of the stream and not to a huge
         // allocation.
         long count = in.varint();
@@ -169,6 +215,7 @@ final class ImageReader {
                     || batch.bytes() < 0
                     || batch.lsn() < before.lsn()
                     || batch.timestampMs() < before.timestampMs()
+                    || batch.endOffset() <= start
                     || batch.baseOffset() < before.endOffset()) {
                 throw new MalformedException("image: log " + log.id + ": " + batch + " after " + before);
             }

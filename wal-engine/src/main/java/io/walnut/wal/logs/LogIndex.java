@@ -1,5 +1,14 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.Command.Retain;
+import java.io.UncheckedIOException;
+import java.util.Comparator;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import io.walnut.wal.logs.Command.Alter;
 import io.walnut.wal.logs.Command.Append;
 import io.walnut.wal.logs.Command.CommitCursor;
@@ -33,18 +42,34 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands and
- * saves images; any thread may read at the same time. The index does no I/O of its own.
+ * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands, which
+ * does no I/O; any thread may read at the same time.
+ *
+ * <p>By itself, the index keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link #FILES_VERSION} on, all
+ * but the newest batches are in files. The methods that look at batches may then read files, and throw {@link
+ * java.io.UncheckedIOException} if that fails.
  */
 public final class LogIndex {
     /** The result of {@link #neededLsn} if no log has records. */
     public static final long NEEDS_NONE = LogState.NEEDS_NONE;
 
     private final LogsByName byName = new LogsByName();
-    private final LogsById byId = new LogsById();
+    final LogsById byId = new LogsById();
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
-    private final BatchCommands batches = new BatchCommands(byId, needed, cursors);
+    private final AtomicLong batchesInHeap = new AtomicLong();
+    private final BatchCommands batches = new BatchCommands(byId, needed, cursors, batchesInHeap);
+    private final List<Listener> listeners = new CopyOnWriteArrayList<>();
+
+    /** The logs with pending removals, each once. Includes deleted ones. */
+    final Queue<LogState> withRemovals = new LinkedBlockingQueue<>();
+
+    /** Replaced under the monitor of this object, so that a capture has either the new files, or preserves what moves to them. */
+    private volatile IndexFiles files = new IndexFiles(null, List.of(), 0);
+
+    private volatile long heapLimit = Long.MAX_VALUE;
+    private volatile Runnable wakeMaintenance = () -> {};
+    private volatile long nextLsn; // all commands below it have been applied completely
     private long nextLogId = 1; // used only by the applying thread
     private volatile long lastTimestampMs; // as stored; see Rewinds
     private volatile Rewinds rewinds = Rewinds.NONE;
@@ -56,13 +81,54 @@ public final class LogIndex {
     /** The version of the state that settings of logs, leases, named producers and transactions need. */
     public static final int SETTINGS_VERSION = 2;
 
+    /** The version of the state from which batches may be in files, and {@link Retain} takes the place of {@link Expire}. */
+    public static final int FILES_VERSION = 3;
+
     /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
     private static final long AHEAD_MS = 60_000;
+
+    /** Is told of changes. Its methods must return quickly, and must not call the index. */
+    public interface Listener {
+        /** Called by the applying thread after a command that may have changed, created or deleted this log. */
+        default void changed(long logId) {}
+
+        /**
+         * Called from any thread, soon after a batch has been removed by a trim, a compaction or the deletion of its log. This is
+         * only a hint: around a restart or a read error, a call may be lost or repeated.
+         */
+        default void removed(long lsn, int bytes) {}
+
+        /** Called by the owner of the index after it has replaced it with one that was loaded from an image. */
+        default void replaced() {}
+    }
+
+    public void addListener(Listener listener) {
+        listeners.add(listener);
+    }
+
+    public void removeListener(Listener listener) {
+        listeners.remove(listener);
+    }
 
     /**
      * Applies the command at {@code lsn}. This is deterministic and never fails: if a command is wrong, its result says so.
      */
     public Result apply(long lsn, ByteBuffer command) {
+        Result result = execute(lsn, command);
+        nextLsn = lsn + 1;
+        for (Listener listener : listeners) {
+            for (LogState log : byId.changed) {
+                listener.changed(log.id);
+            }
+        }
+        byId.changed.clear();
+        if (version >= FILES_VERSION && batchesInHeap.get() >= heapLimit) {
+            wakeMaintenance.run();
+        }
+        return result;
+    }
+
+    private Result execute(long lsn, ByteBuffer command) {
         try {
             Command decoded = Command.decode(command);
             if (decoded.stateVersion() > version) { // the image could not hold its effects
@@ -96,6 +162,7 @@ public final class LogIndex {
                 case Lease lease -> cursors.lease(lsn, lease);
                 case Configure configure -> configure(configure);
                 case Expire expire -> expire(expire);
+                case Retain retain -> retain(retain);
                 case Compact compact -> compact(compact.logId(), compact);
                 case Rewind(long timestampMs) -> rewind(timestampMs);
             };
@@ -110,7 +177,7 @@ public final class LogIndex {
             return rejected(Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + VERSION);
         }
         if (version == 1 && to > 1) {
-            byId.inOrder().forEachRemaining(LogState::upgrade);
+            byId.changeAll(LogState::upgrade);
         }
         version = Math.max(version, (int) to);
         return new Result.Appends(List.of());
@@ -146,33 +213,55 @@ public final class LogIndex {
         });
     }
 
+    /** Once batches may be in files, only {@link Retain} can enforce the limits on age and bytes. */
     private Result expire(Expire expire) {
-        if (rewinds.isProvisional(lastTimestampMs)) {
-            long _ = advanceTime(expire.timestampMs());
-        }
+        long nowMs = expire.timestampMs();
+        advanceProvisionalTime(nowMs);
         for (long logId : expire.logIds()) {
-            LogState log = byId.get(logId);
+            LogState log = byId.forChange(logId);
             if (log != null) {
-                log.trim(log.dueOffset(expire.timestampMs(), rewinds));
-                needed.update(log);
-                if (log.dueToBeSealed(expire.timestampMs(), rewinds)) {
-                    log.seal();
-                }
+                expire(log, nowMs, version < FILES_VERSION ? log.batches(files).offsetWithinLimits(nowMs, rewinds) : 0);
             }
         }
         return new Result.Appends(List.of());
     }
 
+    private Result retain(Retain retain) {
+        long nowMs = retain.timestampMs();
+        advanceProvisionalTime(nowMs);
+        for (Retain.Due due : retain.logs()) {
+            LogState log = byId.forChange(due.logId());
+            if (log != null) {
+                boolean holds = due.cutoffMs() == cutoffMs(log.settings(), nowMs, rewinds)
+                        && due.maxBytes() == log.settings().maxBytes();
+                expire(log, nowMs, holds ? due.beforeOffset() : 0);
+            }
+        }
+        return new Result.Appends(List.of());
+    }
+
+    private void advanceProvisionalTime(long nowMs) {
+        if (rewinds.isProvisional(lastTimestampMs)) {
+            long _ = advanceTime(nowMs);
+        }
+    }
+
+    private void expire(LogState log, long nowMs, long withinLimits) {
+        afterRemoval(log, log.trim(log.dueOffset(withinLimits), this::dropped));
+        if (log.dueToBeSealed(nowMs, rewinds)) {
+            log.seal();
+        }
+    }
+
     private Result compact(long logId, Compact compact) {
-        LogState log = byId.get(logId);
+        LogState log = byId.forChange(logId);
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + logId);
         }
         if (!log.policy().compactByKey() || log.policy().keepDeletesMs() != compact.keepDeletesMs()) {
             return rejected(Reason.MALFORMED, "log '" + log.name() + "' was altered meanwhile; compact it again");
         }
-        log.compact(compact.compaction());
-        needed.update(log);
+        afterRemoval(log, log.compact(compact.compaction(), this::dropped));
         return done(log);
     }
 
@@ -185,16 +274,29 @@ public final class LogIndex {
         if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
             return beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
         }
-        log.trim(beforeOffset);
-        needed.update(log);
+        afterRemoval(log, log.trim(beforeOffset, this::dropped));
         return done(log);
     }
 
     private Result delete(LogState log) {
+        Result deleted = done(log);
         byName.remove(log);
         byId.remove(log);
-        needed.remove(log);
-        return done(log);
+        afterRemoval(log, log.trim(log.info().endOffset(), this::dropped));
+        return deleted;
+    }
+
+    private void dropped(Chunk batch) {
+        batchesInHeap.decrementAndGet();
+        removed(batch);
+    }
+
+    private void afterRemoval(LogState log, boolean becamePending) {
+        needed.update(log);
+        if (becamePending) {
+            withRemovals.add(log);
+            wakeMaintenance.run();
+        }
     }
 
     private static Result fence(LogState log, long epoch) {
@@ -240,7 +342,7 @@ public final class LogIndex {
             }
             var step = new Rewinds.Step(timeMs(), toMs);
             rewinds = rewinds.then(step);
-            byId.inOrder().forEachRemaining(log -> log.rewind(step));
+            byId.changeAll(log -> log.rewind(step));
         }
         return new Result.Appends(List.of());
     }
@@ -284,7 +386,7 @@ public final class LogIndex {
                     "log '" + name + "' with the id " + logId + " was deleted; the log of that name now has the id "
                             + log.id);
         }
-        return change.apply(log);
+        return change.apply(Objects.requireNonNull(byId.forChange(log.id)));
     }
 
     private static Result done(LogState log) {
@@ -312,7 +414,28 @@ public final class LogIndex {
 
     /** Returns the same as {@link #describe}, with details that take longer to compute. */
     public Optional<LogDetails> details(String name) {
-        return Optional.ofNullable(byName.get(name)).map(LogState::details).map(details -> rewinds.visible(details));
+        LogState log = byName.get(name);
+        if (log == null) {
+            return Optional.empty();
+        }
+        while (true) {
+            try (IndexFiles pinned = pinFiles()) {
+                LogDetails details;
+                LogBatches view;
+                synchronized (log) {
+                    details = log.details(0);
+                    view = log.batches(pinned);
+                }
+                if (pinned == files) {
+                    return Optional.of(rewinds.visible(new LogDetails(
+                            details.info(),
+                            details.settings(),
+                            view.bytes(),
+                            details.writerEpoch(),
+                            details.cursors())));
+                }
+            }
+        }
     }
 
     /** Returns the cursors of a log, sorted by name. Empty if there is no such log. */
@@ -343,9 +466,7 @@ public final class LogIndex {
      * log.
      */
     public List<BatchLocation> locate(long logId, long offset, int limit) {
-        LogState log = byId.get(logId);
-        List<BatchLocation> batches = log == null ? List.of() : log.locate(offset, limit);
-        return rewinds.visible(batches);
+        return span(logId, offset, limit).map(Span::batches).orElse(List.of());
     }
 
     /**
@@ -353,7 +474,7 @@ public final class LogIndex {
      * the log does not exist.
      */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
-        return Optional.ofNullable(byId.get(logId)).map(log -> log.offsetAtTime(rewinds.stored(timestampMs)));
+        return read(logId, log -> log.offsetAt(rewinds.stored(timestampMs)));
     }
 
     /** A log, some of its batches and its compacted ranges, all at the same moment. */
@@ -361,9 +482,51 @@ public final class LogIndex {
 
     /** Returns the same batches as {@link #locate}, with what a reader needs to explain missing offsets. */
     public Optional<Span> span(long logId, long offset, int limit) {
-        return Optional.ofNullable(byId.get(logId))
-                .map(log -> log.span(offset, limit))
-                .map(span -> rewinds.visible(span));
+        return read(logId, log -> rewinds.visible(new Span(log.info(), log.from(offset, limit), log.compaction())));
+    }
+
+    /**
+     * Visits the batches from {@code fromLsn} up to, but not including, {@code toLsn}, sorted by log and offset. It visits all that
+     * were appended before the call and are still live when it returns. The visitor may block.
+     */
+    public void eachBatch(long fromLsn, long toLsn, BiConsumer<LogInfo, BatchLocation> visitor) {
+        for (Iterator<LogState> logs = byId.inOrder(); logs.hasNext(); ) {
+            LogState next = logs.next();
+            if (next.overlaps(fromLsn, toLsn)) {
+                Optional<LogInfo> _ = read(next.id, log -> {
+                    Rewinds times = rewinds;
+                    LogInfo info = times.visible(log.info());
+                    log.visit(Chunk.Key.LSN, fromLsn, batch -> {
+                        if (batch.lsn < toLsn) {
+                            visitor.accept(info, times.visible(batch.batch()));
+                        }
+                        return batch.lsn < toLsn;
+                    });
+                    return info;
+                });
+            }
+        }
+    }
+
+    /** Looks at the batches of a log without a lock. Empty if the log does not exist. */
+    private <T> Optional<T> read(long logId, Function<LogBatches, T> query) {
+        while (true) {
+            try (IndexFiles pinned = pinFiles()) {
+                LogState log = byId.get(logId);
+                LogBatches view = log == null ? null : log.batches(pinned);
+                if (view == null || byId.get(logId) == null) { // a deletion trims the log, which readers must not see
+                    return Optional.empty();
+                }
+                if (pinned == files) { // otherwise the log may count on a file that came later
+                    return Optional.of(query.apply(view));
+                }
+            }
+        }
+    }
+
+    /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
+    public long batchesInHeap() {
+        return batchesInHeap.get();
     }
 
     /** Returns the writer epoch of a log; none if the log does not exist. */
@@ -385,7 +548,61 @@ public final class LogIndex {
 
     /** Returns the ids of the logs that {@link Expire} would change at a time. Checks every log. */
     public List<Long> dueToExpire(long nowMs) {
-        return byId.ids(log -> log.dueToExpire(nowMs, rewinds));
+        return dueLogs(nowMs).stream().map(Retain.Due::logId).toList();
+    }
+
+    /**
+     * Returns the commands that trim and seal the logs as their settings require at a time, each for up to {@code logsPerCommand}
+     * logs. Unlike those of {@link #due}, they have no effect on a log whose settings are changed before they are applied.
+     */
+    public List<Command> expiry(long nowMs, int logsPerCommand) {
+        List<Retain.Due> due = dueLogs(nowMs);
+        List<Command> commands = new ArrayList<>();
+        for (int from = 0; from < due.size(); from += logsPerCommand) {
+            List<Retain.Due> part = due.subList(from, (int) Math.min(due.size(), (long) from + logsPerCommand));
+            commands.add(
+                    version >= FILES_VERSION
+                            ? new Retain(nowMs, part)
+                            : new Expire(
+                                    nowMs, part.stream().map(Retain.Due::logId).toList()));
+        }
+        return commands;
+    }
+
+    /** Looks at every log in memory, but reads files only for those that have something to trim. */
+    private List<Retain.Due> dueLogs(long nowMs) {
+        Rewinds times = rewinds;
+        List<Retain.Due> due = new ArrayList<>();
+        for (long id : byId.ids(log -> log.mayNeedTrim(nowMs, times) || log.dueToBeSealed(nowMs, times))) {
+            Retain.Due found;
+            try {
+                found = read(
+                                id,
+                                log -> new Retain.Due(
+                                        id,
+                                        log.offsetWithinLimits(nowMs, times),
+                                        cutoffMs(log.settings(), nowMs, times),
+                                        log.settings().maxBytes()))
+                        .orElse(null);
+            } catch (UncheckedIOException e) {
+                found = new Retain.Due(id, 0, 0, 0); // the maintenance reports the file, and the other logs go on
+            }
+            LogState log = byId.get(id);
+            if (found != null && log != null && (isDue(log, found) || log.dueToBeSealed(nowMs, times))) {
+                due.add(found);
+            }
+        }
+        due.sort(Comparator.comparingLong(Retain.Due::logId));
+        return due;
+    }
+
+    private static boolean isDue(LogState log, Retain.Due due) {
+        return log.dueOffset(due.beforeOffset()) > log.info().startOffset();
+    }
+
+    /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
+    private static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
+        return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
     }
 
     /** Returns the ids of the logs that are to be compacted at a time. Checks every log. */
@@ -409,10 +626,13 @@ public final class LogIndex {
      */
     public List<Command> due(long nowMs) {
         var commands = new ArrayList<Command>();
-        for (Iterator<LogState> logs = byId.inOrder(); logs.hasNext(); ) {
-            LogState log = logs.next();
+        for (Retain.Due due : dueLogs(nowMs)) {
+            LogState log = byId.get(due.logId());
+            if (log == null) {
+                continue;
+            }
             LogInfo info = log.info();
-            long before = log.dueOffset(nowMs, rewinds);
+            long before = log.dueOffset(due.beforeOffset());
             if (before > info.startOffset()) {
                 commands.add(new Trim(info.name(), info.id(), before));
             }
@@ -431,12 +651,29 @@ public final class LogIndex {
 
     /** Writes an image of the state. Must not run at the same time as {@link #apply}. Does not close the stream. */
     public void save(OutputStream target) throws IOException {
-        Image.write(
-                target, new Image.Header(version, nextLogId, lastTimestampMs, rewinds), byId.inOrder(), byId.size());
+        try (ImageCapture capture = capture()) {
+            capture.writeTo(target);
+        }
+    }
+
+    /** Captures the state for an image, in constant time. Must not run at the same time as {@link #apply}. */
+    public synchronized ImageCapture capture() {
+        IndexFiles pinned = pinFiles();
+        var header = new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn);
+        var capture = new ImageCapture(byId, header, pinned, neededLsn());
+        byId.captures.add(capture);
+        return capture;
+    }
+
+    /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
+    public static List<String> filesOf(InputStream image) throws IOException, MalformedException {
+        return ImageReader.readHeader(image).files().stream()
+                .map(file -> file.name)
+                .toList();
     }
 
     /**
-     * Loads an image that {@link #save} has written.
+     * Loads an image that {@link #save} has written. If it names index files, the result needs an {@link IndexMaintenance}.
      *
      * @throws NewerImageException if the image is intact but has a newer version
      * @throws MalformedException if any byte of the image is wrong or missing
@@ -448,12 +685,65 @@ public final class LogIndex {
                 throw new MalformedException("image: two logs have the name '" + log.name() + "'");
             }
             index.put(log);
+            index.byId.changed.clear();
             index.needed.update(log);
+            index.batchesInHeap.addAndGet(log.batchesInHeap());
+            index.nextLsn = Math.max(index.nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);
         });
+        index.files = new IndexFiles(null, header.files(), header.filedLsn());
         index.version = header.version();
         index.nextLogId = header.nextLogId();
         index.lastTimestampMs = header.lastTimestampMs();
         index.rewinds = header.rewinds();
         return index;
+    }
+
+    // ---- for the maintenance
+
+    void attach(IndexFiles withDirectory, long heapBatches, Runnable wake) {
+        replaceFiles(withDirectory);
+        wakeMaintenance = wake;
+        heapLimit = heapBatches;
+    }
+
+    IndexFiles files() {
+        return files;
+    }
+
+    /** Returns the current files, which the caller must close. */
+    IndexFiles pinFiles() {
+        IndexFiles current = files;
+        while (!current.pin()) {
+            current = files;
+        }
+        return current;
+    }
+
+    synchronized void replaceFiles(IndexFiles next) {
+        files = next;
+    }
+
+    long nextLsn() {
+        return nextLsn;
+    }
+
+    void moveToFiles(LogState log, long endLsn) {
+        byId.preserve(log);
+        synchronized (log) {
+            batchesInHeap.addAndGet(-log.moveToFiles(endLsn));
+        }
+    }
+
+    void removed(Chunk batch) {
+        for (Listener listener : listeners) {
+            listener.removed(batch.lsn, batch.bytes);
+        }
+    }
+
+    void counted(LogState log, FiledBatches.Counted step) {
+        if (log.counted(step)) {
+            withRemovals.add(log);
+        }
+        needed.update(log);
     }
 }

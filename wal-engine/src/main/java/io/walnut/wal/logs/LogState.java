@@ -8,8 +8,8 @@ import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -58,6 +58,30 @@ final class LogState extends BatchIndex {
         this.createdMs = createdMs;
     }
 
+    private LogState(LogState other) {
+        super(other);
+        id = other.id;
+        nameBytes = other.nameBytes;
+        createdMs = other.createdMs;
+        sealed = other.sealed;
+        packedProducers = other.producers == null ? other.packedProducers : packed(other.producers);
+        Extras source = other.extras;
+        if (source != null) {
+            Extras own = new Extras();
+            source.cursors.all().forEach(own.cursors::put);
+            own.settings = source.settings;
+            own.policy = source.policy;
+            own.compaction = source.compaction;
+            own.writerEpoch = source.writerEpoch;
+            extras = own;
+        }
+    }
+
+    /** Returns a copy for an image. Its cost depends on the number of cursors and producers, but not on that of batches. */
+    synchronized LogState copy() {
+        return new LogState(this);
+    }
+
     String name() {
         return new String(nameBytes, StandardCharsets.US_ASCII);
     }
@@ -66,11 +90,11 @@ final class LogState extends BatchIndex {
         return new LogInfo(id, name(), startOffset(), endOffset(), sealed, createdMs, lastTimestampMs());
     }
 
-    synchronized LogDetails details() {
+    synchronized LogDetails details(long bytes) {
         Extras known = extras;
         return known == null
-                ? new LogDetails(info(), LogSettings.KEEP_ALL, bytes(), 0, Map.of())
-                : new LogDetails(info(), known.settings, bytes(), known.writerEpoch, known.cursors.offsets());
+                ? new LogDetails(info(), LogSettings.KEEP_ALL, bytes, 0, Map.of())
+                : new LogDetails(info(), known.settings, bytes, known.writerEpoch, known.cursors.offsets());
     }
 
     /** Returns a copy of the cursors, sorted by name. */
@@ -105,9 +129,13 @@ final class LogState extends BatchIndex {
     /** Makes the producers take little memory, because the log may be idle from now on. */
     synchronized void pack() {
         if (producers != null && producers.all().size() <= MOST_PACKED) {
-            packedProducers = producers.all().isEmpty() ? null : Image.pack(producers);
+            packedProducers = packed(producers);
             producers = null;
         }
+    }
+
+    private static byte @Nullable [] packed(Producers producers) {
+        return producers.all().isEmpty() ? null : Image.pack(producers);
     }
 
     /** Checks or changes the cursors. */
@@ -227,17 +255,56 @@ final class LogState extends BatchIndex {
         sealed = true;
     }
 
-    /** Removes the records below {@code offset}, which must not be beyond the end of the log. */
-    synchronized void trim(long offset) {
-        if (offset > startOffset()) {
-            dropBefore(offset);
-            if (extras != null) {
-                extras.compaction = extras.compaction.within(offset, endOffset());
-                long kept = extras.compaction.removed().skip(offset);
-                if (kept > offset && from(offset, 1).stream().anyMatch(first -> first.endOffset() <= kept)) {
-                    dropAll(extras.compaction.removed()); // a batch without records would keep the WAL
-                }
-            }
+    /**
+     * Removes the records below {@code offset}, which must not be beyond the end of the log.
+     *
+     * @param dropped is given the batches that leave the heap
+     * @return whether the log has pending removals now, and had none before
+     */
+    synchronized boolean trim(long offset, Consumer<Chunk> dropped) {
+        if (offset <= startOffset()) {
+            return false;
+        }
+        LiveOffsets before = liveOffsets();
+        if (extras != null) {
+            extras.compaction = extras.compaction.within(offset, endOffset());
+        }
+        return remove(before, offset, new OffsetRanges.Builder().add(startOffset(), offset).build(), dropped);
+    }
+
+    private boolean remove(LiveOffsets before, long start, OffsetRanges offsets, Consumer<Chunk> dropped) {
+        boolean had = hasPendingRemovals();
+        remove(before, new LiveOffsets(start, compaction().removed()), offsets, dropped);
+        return !had && hasPendingRemovals();
+    }
+
+    private LiveOffsets liveOffsets() {
+        return new LiveOffsets(startOffset(), compaction().removed());
+    }
+
+    private boolean hasPendingRemovals() {
+        return filed != null && !filed.pending().isEmpty();
+    }
+
+    /** Returns the offsets whose batches are live, or belong to a pending removal. The files must keep both. */
+    synchronized LiveOffsets uncountedOffsets() {
+        return filed == null || filed.pending().isEmpty()
+                ? liveOffsets()
+                : filed.pending().getFirst().before();
+    }
+
+    /** Records a step on the first pending removal. Returns whether more is pending. */
+    synchronized boolean counted(FiledBatches.Counted step) {
+        filed = Objects.requireNonNull(filed).after(step);
+        return hasPendingRemovals();
+    }
+
+    /** Counts the pending removals of a {@link #copy}. */
+    synchronized void finishRemovals(IndexFiles files) {
+        if (hasPendingRemovals()) {
+            LogBatches batches = batches(files);
+            batches.finishRemovals();
+            filed = batches.index().filed;
         }
     }
 
@@ -282,23 +349,39 @@ final class LogState extends BatchIndex {
         return extras == null ? Compaction.NONE : extras.compaction;
     }
 
-    synchronized void compact(Compaction next) {
-        extras().compaction = compaction().then(next.within(startOffset(), endOffset()));
-        if (next.removed().size() > 0) {
-            dropAll(compaction().removed());
-        }
+    /** Applies a compaction. The parameter and the result are those of {@link #trim}. */
+    synchronized boolean compact(Compaction next, Consumer<Chunk> dropped) {
+        LiveOffsets before = liveOffsets();
+        Compaction within = next.within(startOffset(), endOffset());
+        extras().compaction = compaction().then(within);
+        return remove(before, startOffset(), within.removed(), dropped);
     }
 
     synchronized boolean dueToBeCompacted(long nowMs) {
         return policy().compactByKey() && compaction().isDue(startOffset(), endOffset(), nowMs);
     }
 
-    synchronized boolean dueToExpire(long nowMs, Rewinds rewinds) {
-        return extras != null && (dueOffset(nowMs, rewinds) > startOffset() || dueToBeSealed(nowMs, rewinds));
+    /** Returns false if the settings certainly require no trim at a time. Reads no file. */
+    synchronized boolean mayNeedTrim(long nowMs, Rewinds rewinds) {
+        LogSettings settings = settings();
+        return (settings.maxRecords() > 0 && endOffset() - startOffset() > settings.maxRecords())
+                || (settings.maxAgeMs() > 0 && firstTimestampMs() < rewinds.stored(nowMs - settings.maxAgeMs()))
+                || (settings.maxBytes() > 0
+                        && bytesInHeap() + (filed == null ? 0 : filed.bytes()) > settings.maxBytes());
     }
 
-    synchronized LogIndex.Span span(long offset, int limit) {
-        return new LogIndex.Span(info(), from(offset, limit), compaction());
+    synchronized LogBatches batches(IndexFiles files) {
+        return new LogBatches(info(), settings(), compaction(), new BatchIndex(this), files);
+    }
+
+    /** Returns a copy of the batches, or null if none is in the heap. */
+    synchronized @Nullable BatchIndex copyIfInHeap() {
+        return hasBatchesInHeap() ? new BatchIndex(this) : null;
+    }
+
+    /** Returns false if the log certainly has no live batch from {@code fromLsn} up to, but not including, {@code toLsn}. */
+    synchronized boolean overlaps(long fromLsn, long toLsn) {
+        return firstLsn() < toLsn && lastLsn() >= fromLsn;
     }
 
     /** Sets the writer epoch. Returns false if the log already has a higher one. */
@@ -343,18 +426,15 @@ final class LogState extends BatchIndex {
         return extras == null ? LogSettings.KEEP_ALL : extras.settings;
     }
 
-    /** Returns the offset to which the log must be trimmed according to its settings; its start if nothing is due. */
-    synchronized long dueOffset(long nowMs, Rewinds rewinds) {
-        LogSettings settings = settings();
-        long due = startOffset();
-        if (settings.maxRecords() > 0) {
-            due = Math.max(due, endOffset() - settings.maxRecords());
-        }
-        if (settings.maxAgeMs() > 0) {
-            due = Math.max(due, offsetAt(rewinds.stored(nowMs - settings.maxAgeMs())));
-        }
-        if (settings.maxBytes() > 0) {
-            due = Math.max(due, offsetKeeping(settings.maxBytes()));
+    /**
+     * Returns the offset to which the log must be trimmed according to its settings; its start if nothing is due.
+     *
+     * @param withinLimits the result of {@link LogBatches#offsetWithinLimits}
+     */
+    synchronized long dueOffset(long withinLimits) {
+        long due = Math.clamp(withinLimits, startOffset(), endOffset());
+        if (settings().maxRecords() > 0) {
+            due = Math.max(due, endOffset() - settings().maxRecords());
         }
         // Records that a compaction has removed may be younger than the limits, and readers can pass them.
         return compaction().removed().skipBack(due);
@@ -365,26 +445,8 @@ final class LogState extends BatchIndex {
         return !sealed && idleMs > 0 && nowMs - rewinds.visible(Math.max(createdMs, lastTimestampMs())) >= idleMs;
     }
 
-    synchronized List<BatchLocation> locate(long offset, int limit) {
-        return from(offset, limit);
-    }
-
-    synchronized long offsetAtTime(long timestampMs) {
-        return offsetAt(timestampMs);
-    }
-
     synchronized long firstNeeded() {
         return firstLsn();
-    }
-
-    /** Returns the number of batches that {@link #eachLiveBatch} passes on. For the applying thread only. */
-    synchronized long liveBatches() {
-        return count();
-    }
-
-    /** Passes the live batches on in order. For the applying thread only. Holds no lock, because {@code taker} may wait for a disk. */
-    void eachLiveBatch(Consumer<BatchLocation> taker) {
-        each(taker);
     }
 
     /** Returns the producers, or a copy if they are packed. For the applying thread only. */

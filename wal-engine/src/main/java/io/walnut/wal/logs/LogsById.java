@@ -1,5 +1,7 @@
 package io.walnut.wal.logs;
 
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
@@ -23,7 +25,14 @@ final class LogsById {
     private final Map<Long, AtomicReferenceArray<@Nullable LogState>> pages = new ConcurrentHashMap<>();
     private final AtomicInteger size = new AtomicInteger();
 
+    /** The images that are being written. */
+    final List<ImageCapture> captures = new CopyOnWriteArrayList<>();
+
+    /** The logs that the current command has asked for. Used by the applying thread. */
+    final List<LogState> changed = new ArrayList<>();
+
     void put(LogState log) {
+        changed.add(log);
         pages.computeIfAbsent(page(log.id), _ -> new AtomicReferenceArray<>(PAGE))
                 .set(place(log.id), log);
         size.incrementAndGet();
@@ -42,6 +51,32 @@ final class LogsById {
     LogState get(long id) {
         AtomicReferenceArray<@Nullable LogState> page = pages.get(page(id));
         return page == null ? null : page.get(place(id));
+    }
+
+    /** Returns a log that the applying thread may change. */
+    @Nullable
+    LogState forChange(long id) {
+        LogState log = get(id);
+        if (log != null) {
+            preserve(log);
+            changed.add(log);
+        }
+        return log;
+    }
+
+    /** Lets the images that are being written copy a log. Must be called before it changes. */
+    void preserve(LogState log) {
+        if (!captures.isEmpty()) {
+            captures.forEach(capture -> capture.preserve(log));
+        }
+    }
+
+    /** Changes all logs in a way that does not concern their readers. */
+    void changeAll(Consumer<LogState> change) {
+        inOrder().forEachRemaining(log -> {
+            preserve(log);
+            change.accept(log);
+        });
     }
 
     int size() {

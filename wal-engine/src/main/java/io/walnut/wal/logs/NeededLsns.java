@@ -35,7 +35,7 @@ final class NeededLsns {
         }
     }
 
-    synchronized void remove(LogState log) {
+    private void remove(LogState log) {
         if (log.neededLsn == LogState.NEEDS_NONE) {
             return;
         }

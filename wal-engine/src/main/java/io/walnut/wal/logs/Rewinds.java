@@ -124,8 +124,8 @@ record Rewinds(List<Step> steps) {
         return steps.isEmpty() ? batches : batches.stream().map(this::visible).toList();
     }
 
-    private BatchLocation visible(BatchLocation batch) {
-        return new BatchLocation(
+    BatchLocation visible(BatchLocation batch) {
+        return steps.isEmpty() ? batch : new BatchLocation(
                 batch.lsn(),
                 batch.slot(),
                 batch.baseOffset(),

@@ -27,9 +27,14 @@ final class Varint {
         private final int end;
         private int at;
 
-        Reader(byte[] bytes, int end) {
+        Reader(byte[] bytes, int from, int end) {
             this.bytes = bytes;
+            this.at = from;
             this.end = end;
+        }
+
+        int position() {
+            return at;
         }
 
         boolean hasNext() {

@@ -7,9 +7,10 @@
  *                     offset of a log --&gt; BatchLocation(lsn, slot) --&gt; WAL record, item number slot
  * </pre>
  *
- * The index is deterministic: the same commands at the same LSNs lead to the same state, the same results and the same image,
- * byte for byte. It is used by the state machine of a node, behind Raft, and by the embedded store, without Raft. Imports
- * nothing else of the engine.
+ * The index is deterministic: the same commands at the same LSNs lead to the same state and the same results. It is used by
+ * the state machine of a node, behind Raft, and by the embedded store, without Raft. Applying a command does no I/O: {@link
+ * io.walnut.wal.logs.IndexMaintenance} moves the locations of batches into files, and each replica decides for itself when. Of the
+ * rest of the engine, this package uses only the storage interface.
  */
 @NullMarked
 package io.walnut.wal.logs;

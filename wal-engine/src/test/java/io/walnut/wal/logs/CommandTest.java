@@ -38,6 +38,7 @@ class CommandTest {
             new Command.Rewind(5),
             new Command.Configure(5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L)),
             new Command.Expire(5, List.of(300L, 1L)),
+            new Command.Retain(5, List.of(new Command.Retain.Due(300, 7, 4, 9))),
             new Command.Compact(
                     300, 7, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
@@ -69,6 +70,9 @@ class CommandTest {
                 .isEqualTo("010f05000000000000002c010000000000000102010900000000000000070200" + "000000000000010061");
         assertThat(hex(new Command.Expire(5, List.of(300L, 1L))))
                 .isEqualTo("01100500000000000000020000002c010000000000000100000000000000");
+        assertThat(hex(new Command.Retain(5, List.of(new Command.Retain.Due(300, 7, 4, 9)))))
+                .isEqualTo("0114" + "0500000000000000" + "01000000" + "2c01000000000000" + "0700000000000000"
+                        + "0400000000000000" + "0900000000000000");
         assertThat(hex(new Command.Compact(
                         300,
                         7,

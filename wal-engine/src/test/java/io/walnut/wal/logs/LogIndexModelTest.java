@@ -2,6 +2,9 @@ package io.walnut.wal.logs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.wal.io.Storage;
+import io.walnut.wal.io.FaultyStorage;
+import java.util.stream.LongStream;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.AppendOutcome;
@@ -24,7 +27,7 @@ import org.junit.jupiter.api.Test;
 /** Random commands against {@link NaiveLogs}, which remembers everything and searches from the front. */
 @Tag("full")
 class LogIndexModelTest {
-    private static final int ROUNDS = 8;
+    private static final int ROUNDS = 9;
     private static final int STEPS = 3_000;
 
     private record Applied(long lsn, ByteBuffer command) {}
@@ -49,30 +52,53 @@ class LogIndexModelTest {
         LogIndex index = new LogIndex();
         List<Applied> history = new ArrayList<>();
         long lsn = random.nextInt(10);
-        Command upgrade = new Command.Upgrade(LogIndex.VERSION);
+        // In turn: the version before index files, the current one in the heap alone, and with files.
+        int version = seed % 3 == 0 ? LogIndex.SETTINGS_VERSION : LogIndex.VERSION;
+        long heapBatches = seed % 3 == 2 ? 1 + random.nextInt(30) : Long.MAX_VALUE;
+        Storage storage = new FaultyStorage();
+        var maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+        Command upgrade = new Command.Upgrade(version);
         history.add(new Applied(lsn, upgrade.encode()));
         assertThat(index.apply(lsn, upgrade.encode())).isEqualTo(model.apply(lsn, upgrade));
         for (int step = 0; step < STEPS; step++) {
             lsn += 1 + (random.nextInt(50) == 0 ? random.nextInt(100_000) : 0);
             Command command = command(random, model);
+            if (command instanceof Command.Expire expire && random.nextInt(4) > 0) {
+                command = index.expiry(expire.timestampMs(), 2).stream().findFirst().orElse(command);
+            }
             history.add(new Applied(lsn, command.encode()));
 
             Result result = index.apply(lsn, command.encode());
 
             assertThat(withoutText(result)).as("step %d, %s", step, command).isEqualTo(model.apply(lsn, command));
             assertThat(Result.decode(result.encode())).isEqualTo(result);
-            assertThat(index.neededLsn()).as("needed at step %d", step).isEqualTo(model.neededLsn());
+            for (int i = random.nextInt(8) / 5; i > 0; i--) {
+                boolean _ = maintenance.step(Long.MAX_VALUE);
+            }
+            if (index.withRemovals.isEmpty()) {
+                assertThat(index.neededLsn()).as("needed at step %d", step).isEqualTo(model.neededLsn());
+            } else {
+                assertThat(index.neededLsn()).as("needed at step %d", step).isLessThanOrEqualTo(model.neededLsn());
+            }
             look(random, index, model);
             if (random.nextInt(200) == 0) {
                 byte[] image = save(index);
                 index = LogIndex.load(new ByteArrayInputStream(image));
+                maintenance.close();
+                maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
+                assertThat(index.neededLsn()).isEqualTo(model.neededLsn());
                 assertThat(save(index)).as("image of the image, step %d", step).isEqualTo(image);
             }
         }
         lookAtAll(index, model);
         LogIndex replayed = new LogIndex();
         history.forEach(applied -> replayed.apply(applied.lsn, applied.command));
-        assertThat(save(replayed)).as("image after a replay without reloads").isEqualTo(save(index));
+        lookAtAll(replayed, model);
+        if (heapBatches == Long.MAX_VALUE) {
+            assertThat(save(replayed)).as("image after a replay without reloads").isEqualTo(save(index));
+        } else {
+            assertThat(index.files().endLsn).as("batches were moved to files").isPositive();
+        }
     }
 
     static Command command(Random random, NaiveLogs model) {
@@ -234,6 +260,18 @@ class LogIndexModelTest {
             assertThat(span.compaction().removed()).isEqualTo(model.removed(id));
             assertThat(index.policy(id)).isEqualTo(model.policy(id));
         });
+        if (random.nextInt(20) == 0) {
+            long from = random.nextLong(index.nextLsn() + 1);
+            long to = from + random.nextLong(index.nextLsn() + 1);
+            List<BatchLocation> visited = new ArrayList<>();
+            index.eachBatch(from, to, (_, batch) -> visited.add(batch));
+            assertThat(visited)
+                    .isEqualTo(LongStream.rangeClosed(1, model.lastId())
+                            .boxed()
+                            .flatMap(each -> model.locate(each, 0, Integer.MAX_VALUE).stream())
+                            .filter(batch -> batch.lsn() >= from && batch.lsn() < to)
+                            .toList());
+        }
         String after = "log-" + random.nextInt(6);
         assertThat(index.list("log-", after, limit)).isEqualTo(model.list("log-", after, limit));
     }

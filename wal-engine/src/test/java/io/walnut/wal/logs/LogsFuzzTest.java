@@ -118,7 +118,7 @@ class LogsFuzzTest {
             same(Varint.size(value), next - end);
             end = next;
         }
-        var reader = new Varint.Reader(numbers, end);
+        var reader = new Varint.Reader(numbers, 0, end);
         longs.rewind();
         while (longs.remaining() >= Long.BYTES) {
             same(longs.getLong(), reader.next());

@@ -122,6 +122,7 @@ final class NaiveLogs {
     private final List<Log> logs = new ArrayList<>();
     private long lastId;
     private long timeMs;
+    private long version = 1;
 
     Result apply(long lsn, Command command) {
         return switch (command) {
@@ -146,21 +147,18 @@ final class NaiveLogs {
                 }
                 yield new Result.Appends(outcomes);
             }
-            case Command.Upgrade _ -> new Result.Appends(List.of());
+            case Command.Upgrade(long to) -> {
+ version = to;
+ yield new Result.Appends(List.of());
+}
             case Command.Rewind _ -> throw new UnsupportedOperationException("RewindTest has the model of times");
             case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) ->
                 transaction(lsn, timestampMs, items, moves);
             case Command.Lease lease -> lease(lsn, lease);
             case Command.Configure configure -> configure(configure);
-            case Command.Expire(long timestampMs, List<Long> ids) -> {
-                for (Command due : due(timestampMs)) {
-                    if ((due instanceof Command.Trim trim && ids.contains(trim.logId()))
-                            || (due instanceof Command.Seal seal && ids.contains(seal.logId()))) {
-                        Result _ = apply(lsn, due);
-                    }
-                }
-                yield new Result.Appends(List.of());
-            }
+            case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
+            case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
+                expire(lsn, due(timestampMs), due.stream().map(Command.Retain.Due::logId).toList());
             case Command.Compact(long id, long keepDeletesMs, Compaction compaction) ->
                 compact(byId(id), keepDeletesMs, compaction.removed());
             case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->
@@ -168,6 +166,16 @@ final class NaiveLogs {
             case Command.ResolveProducer(long id, long producer, int epoch, long _) ->
                 resolve(byId(id), producer, epoch);
         };
+    }
+
+    private Result expire(long lsn, List<Command> commands, List<Long> ids) {
+        for (Command due : commands) {
+            if ((due instanceof Command.Trim trim && ids.contains(trim.logId()))
+                    || (due instanceof Command.Seal seal && ids.contains(seal.logId()))) {
+                Result _ = apply(lsn, due);
+            }
+        }
+        return new Result.Appends(List.of());
     }
 
     private Result configure(Command.Configure command) {
@@ -544,6 +552,10 @@ final class NaiveLogs {
 
     /** By looking at each batch: from the oldest on they go while the log is too long, too large or too old. */
     List<Command> due(long nowMs) {
+        return due(nowMs, true);
+    }
+
+    private List<Command> due(long nowMs, boolean byAgeAndBytes) {
         List<Command> due = new ArrayList<>();
         for (Log log : logs) {
             long start = log.start;
@@ -560,7 +572,7 @@ final class NaiveLogs {
                         && batches.get(i).endOffset() < log.end;
                 boolean tooOld =
                         log.settings.maxAgeMs() > 0 && batches.get(i).timestampMs() < nowMs - log.settings.maxAgeMs();
-                if (tooLarge || tooOld) {
+                if (byAgeAndBytes && (tooLarge || tooOld)) {
                     start = Math.max(start, batches.get(i).endOffset());
                 }
             }

@@ -187,7 +187,8 @@ class RewindTest {
         assertThat(HexFormat.of().formatHex(image))
                 .isEqualTo("574c4f475304" + "0000000000000002" + "0000000000000009"
                         + "00000001" + "0000000000000009" + "0000000000000005"
-                        + "00000001" + "0100016109000000000000" + "fed0614f");
+                        + "0000000000000000" + "00000000"
+                        + "00000001" + "0100016109000000000000" + "05a1b707");
         for (int bit = 0; bit < image.length * Byte.SIZE; bit++) {
             byte[] damaged = image.clone();
             damaged[bit / Byte.SIZE] ^= (byte) (1 << bit % Byte.SIZE);
@@ -209,7 +210,10 @@ class RewindTest {
 
     /** Returns the start of the log afterwards. */
     private long expire(long nowMs) {
-        apply(new Command.Expire(nowMs, List.of(LOG)));
+        if (index.needsTick(nowMs)) { // as the leader does
+            apply(new Command.Expire(nowMs, List.of()));
+        }
+        index.expiry(nowMs, 1).forEach(this::apply);
         return info().startOffset();
     }
 

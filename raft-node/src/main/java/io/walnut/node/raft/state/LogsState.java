@@ -1,5 +1,7 @@
 package io.walnut.node.raft.state;
 
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import java.io.ByteArrayInputStream;
@@ -17,8 +19,10 @@ import java.util.concurrent.TimeUnit;
 public final class LogsState implements ReplicatedState {
     private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(10);
 
+    private final List<LogIndex.Listener> listeners = new CopyOnWriteArrayList<>();
+
     /** Incomplete while an image is being loaded. */
-    private volatile CompletableFuture<LogIndex> index = CompletableFuture.completedFuture(new LogIndex());
+    private volatile CompletableFuture<LogIndex> index = CompletableFuture.completedFuture(observed(new LogIndex()));
 
     /**
      * Returns the current index. After a snapshot has been installed, this is another object. Blocks while it is being loaded: an
@@ -37,6 +41,30 @@ public final class LogsState implements ReplicatedState {
         } catch (CompletionException e) {
             throw new IllegalStateException("the named logs were not loaded from the snapshot: " + e.getCause(), e);
         }
+    }
+
+    /** Adds a listener to the current index and all later ones. */
+    public void addListener(LogIndex.Listener listener) {
+        listeners.add(listener);
+    }
+
+    public void removeListener(LogIndex.Listener listener) {
+        listeners.remove(listener);
+    }
+
+    private LogIndex observed(LogIndex logs) {
+        logs.addListener(new LogIndex.Listener() {
+            @Override
+            public void changed(long logId) {
+                listeners.forEach(listener -> listener.changed(logId));
+            }
+
+            @Override
+            public void removed(long lsn, int bytes) {
+                listeners.forEach(listener -> listener.removed(lsn, bytes));
+            }
+        });
+        return logs;
     }
 
     @Override
@@ -69,7 +97,8 @@ public final class LogsState implements ReplicatedState {
         var loading = new CompletableFuture<LogIndex>();
         index = loading;
         try {
-            loading.complete(LogIndex.load(image));
+            loading.complete(observed(LogIndex.load(image)));
+            listeners.forEach(LogIndex.Listener::replaced);
         } catch (MalformedException e) {
             loading.completeExceptionally(e);
             throw new IOException("cannot load the named logs from the snapshot: " + e.getMessage(), e);

@@ -1,0 +1,137 @@
+package io.walnut.wal.logs;
+
+import java.util.function.Predicate;
+
+/**
+ * Reads a chunk: the locations of consecutive batches of one log, at about six bytes each. The fields are those of the current
+ * batch. The heap and the index files use the same encoding, in variable-length integers:
+ *
+ * <pre>
+ *  chunk   base offset | base LSN | base timestamp | batch ...
+ *  batch   count | LSN - previous LSN | slot | timestamp - previous timestamp | bytes
+ *  gap     0 | number of offsets                    in front of a batch, where a compaction has removed whole batches
+ * </pre>
+ */
+final class Chunk {
+    /** A chunk is closed when it has this length. A search decodes one chunk from its beginning. */
+    static final int FULL_BYTES = 320;
+
+    /** The most that one batch can add to a chunk, including the header. */
+    static final int MAX_BATCH_BYTES = 80;
+
+    /** What batches can be searched by. Within a log, none of these ever decreases. */
+    enum Key {
+        OFFSET,
+        LSN,
+        TIME
+    }
+
+    private final Varint.Reader values;
+    long endOffset; // before the first batch: its base offset
+    long lsn;
+    long timestampMs;
+    int slot;
+    int count;
+    int bytes;
+
+    /** Starts in front of the first batch, where {@link #first} already has its keys. */
+    Chunk(byte[] source, int from, int to) {
+        values = new Varint.Reader(source, from, to);
+        endOffset = values.next();
+        lsn = values.next();
+        timestampMs = values.next();
+    }
+
+    Chunk(byte[] source) {
+        this(source, 0, source.length);
+    }
+
+    boolean next() {
+        if (!values.hasNext()) {
+            return false;
+        }
+        count = (int) values.next();
+        if (count == 0) {
+            endOffset += values.next();
+            count = (int) values.next();
+        }
+        lsn += values.next();
+        slot = (int) values.next();
+        timestampMs += values.next();
+        bytes = (int) values.next();
+        endOffset += count;
+        return true;
+    }
+
+    long baseOffset() {
+        return endOffset - count;
+    }
+
+    /** Returns the key of the first record of the batch. */
+    long first(Key key) {
+        return switch (key) {
+            case OFFSET -> baseOffset();
+            case LSN -> lsn;
+            case TIME -> timestampMs;
+        };
+    }
+
+    /** Returns whether the batch has a record whose key is at least {@code value}. */
+    boolean reaches(Key key, long value) {
+        return key == Key.OFFSET ? endOffset > value : first(key) >= value;
+    }
+
+    /** Passes on the remaining batches that reach a key. Returns false as soon as the visitor does. */
+    boolean visit(Key key, long value, Predicate<Chunk> visitor) {
+        while (next()) {
+            if (reaches(key, value) && !visitor.test(this)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    BatchLocation batch() {
+        return new BatchLocation(lsn, slot, baseOffset(), count, timestampMs, bytes);
+    }
+
+    /** Returns the length of a chunk with only this batch. */
+    static int sizeOfFirst(BatchLocation batch) {
+        return Varint.size(batch.baseOffset())
+                + Varint.size(batch.lsn())
+                + Varint.size(batch.timestampMs())
+                + sizeOfNext(batch, batch.baseOffset(), batch.lsn(), batch.timestampMs());
+    }
+
+    /** Returns the length of a batch after one with this end, LSN and time. */
+    static int sizeOfNext(BatchLocation batch, long endOffset, long lsn, long timestampMs) {
+        long gap = batch.baseOffset() - endOffset;
+        return (gap == 0 ? 0 : 1 + Varint.size(gap))
+                + Varint.size(batch.count())
+                + Varint.size(batch.lsn() - lsn)
+                + Varint.size(batch.slot())
+                + Varint.size(batch.timestampMs() - timestampMs)
+                + Varint.size(batch.bytes());
+    }
+
+    /** Begins a chunk at the start of an array, and returns its length. */
+    static int putFirst(byte[] target, BatchLocation batch) {
+        int at = Varint.put(target, 0, batch.baseOffset());
+        at = Varint.put(target, at, batch.lsn());
+        at = Varint.put(target, at, batch.timestampMs());
+        return putNext(target, at, batch, batch.baseOffset(), batch.lsn(), batch.timestampMs());
+    }
+
+    /** Adds a batch after one with this end, LSN and time, and returns the new length of the chunk. */
+    static int putNext(byte[] target, int length, BatchLocation batch, long endOffset, long lsn, long timestampMs) {
+        int at = length;
+        if (batch.baseOffset() > endOffset) {
+            at = Varint.put(target, Varint.put(target, at, 0), batch.baseOffset() - endOffset);
+        }
+        at = Varint.put(target, at, batch.count());
+        at = Varint.put(target, at, batch.lsn() - lsn);
+        at = Varint.put(target, at, batch.slot());
+        at = Varint.put(target, at, batch.timestampMs() - timestampMs);
+        return Varint.put(target, at, batch.bytes());
+    }
+}

@@ -1,0 +1,105 @@
+package io.walnut.wal.logs;
+
+import java.nio.ByteBuffer;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An index file: the batches of a range of LSNs that were live when it was written, sorted by log and offset. It never changes. It is
+ * a search tree of blocks of 4,096 bytes, each block after those below it, so the root is the last. Big endian; {@code v} is a
+ * variable-length integer:
+ *
+ * <pre>
+ *  block   crc32c u32 | version u8 = 1 | level u8, plus 128 in the root | end of the content u16 | content | zeros
+ *  level 0 (log id - previous log id in the block v | length v | {@link Chunk}) ...
+ *  above   (log id i64 | offset i64 | LSN i64 | timestamp i64 | block number i32) ...     the first batch below each child
+ * </pre>
+ *
+ * The checksum covers the id of the file (i64), the number of the block (i32) and the rest of the block, so a block of another file
+ * or in another place is recognised as damage.
+ */
+final class IndexFile {
+    static final int BLOCK_BYTES = 4096;
+    static final int HEADER_BYTES = 8;
+    static final int CHILD_BYTES = 4 * Long.BYTES + Integer.BYTES;
+    static final String SUFFIX = ".batches";
+    static final String COPY_SUFFIX = ".copy";
+
+    private static final int VERSION = 1;
+    private static final int ROOT = 128;
+    private static final Pattern NAME = Pattern.compile("\\d{20}-\\d{20}-([0-9a-f]{16})\\.batches");
+
+    final long fromLsn;
+    final long toLsn; // exclusive
+    final long id; // random, because members write different files for the same range
+    final int blocks;
+    final long batches;
+    final String name;
+
+    /** About how many of the batches have been removed since. Written by the maintenance only. */
+    volatile long deadBatches;
+
+    /** The last block, once it has been read. */
+    volatile byte @Nullable [] root;
+
+    IndexFile(long fromLsn, long toLsn, long id, int blocks, long batches) {
+        this.fromLsn = fromLsn;
+        this.toLsn = toLsn;
+        this.id = id;
+        this.blocks = blocks;
+        this.batches = batches;
+        this.name = name(fromLsn, toLsn, id);
+    }
+
+    static String name(long fromLsn, long toLsn, long id) {
+        return String.format(Locale.ROOT, "%020d-%020d-%016x%s", fromLsn, toLsn, id, SUFFIX);
+    }
+
+    /** Returns the id in the name of an index file, or null if this is another name. */
+    static @Nullable Long idIn(String name) {
+        Matcher parts = NAME.matcher(name);
+        return parts.matches() ? Long.parseUnsignedLong(parts.group(1), 16) : null;
+    }
+
+    long bytes() {
+        return (long) blocks * BLOCK_BYTES;
+    }
+
+    long liveBatches() {
+        return Math.max(0, batches - deadBatches);
+    }
+
+    /** Fills in the header of a block. */
+    static void seal(byte[] block, long id, int number, int level, boolean isRoot, int end) {
+        ByteBuffer header = ByteBuffer.wrap(block);
+        header.put(4, (byte) VERSION)
+                .put(5, (byte) (level + (isRoot ? ROOT : 0)))
+                .putShort(6, (short) end);
+        header.putInt(0, checksum(block, id, number));
+    }
+
+    /** Returns whether this is the block with that number of a file with that many. */
+    static boolean isIntact(byte[] block, long id, int number, int blocks) {
+        return ByteBuffer.wrap(block).getInt(0) == checksum(block, id, number)
+                && block[4] == VERSION
+                && ((block[5] & ROOT) != 0) == (number == blocks - 1);
+    }
+
+    static int level(byte[] block) {
+        return block[5] & (ROOT - 1);
+    }
+
+    static int end(byte[] block) {
+        return ByteBuffer.wrap(block).getShort(6);
+    }
+
+    private static int checksum(byte[] block, long id, int number) {
+        CRC32C crc = new CRC32C();
+        crc.update(ByteBuffer.allocate(12).putLong(id).putInt(number).array());
+        crc.update(block, Integer.BYTES, BLOCK_BYTES - Integer.BYTES);
+        return (int) crc.getValue();
+    }
+}

@@ -1,0 +1,393 @@
+package io.walnut.wal.logs;
+
+import io.walnut.wal.io.Storage;
+import io.walnut.wal.io.StorageFile;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the index files of a {@link LogIndex}: moves batches from the heap into files, counts what commands have removed from them,
+ * and merges, repairs and deletes them. It has no thread; the owner of the index calls {@link #step}. Nothing here delays a command
+ * for longer than it takes to update one log in memory. Thread-safe. See ADR 37.
+ */
+public final class IndexMaintenance implements Closeable {
+    /** The default for the number of batches from which they are moved out of the heap. They take about 4 MB. */
+    public static final long HEAP_BATCHES = 500_000;
+
+    /** Files need version 3 of the state. It counts as needed when the heap has this many times the limit. */
+    private static final int UPGRADE_FACTOR = 4;
+
+    private static final Logger LOG = LoggerFactory.getLogger(IndexMaintenance.class);
+
+    private final LogIndex index;
+    private final IndexDirectory directory;
+    private final long heapBatches;
+    private final Runnable wake;
+    private final AtomicLong repaired = new AtomicLong();
+
+    /** Files with a block that is damaged in both instances. */
+    private final Set<IndexFile> lost = ConcurrentHashMap.newKeySet();
+
+    private volatile Set<String> kept = Set.of();
+    private volatile boolean mayDelete = true;
+
+    private final ReentrantLock lock = new ReentrantLock();
+
+    // Guarded by lock.
+    private final List<IndexFiles> replaced = new ArrayList<>();
+    private final Queue<IndexFile> withoutCopy = new ArrayDeque<>();
+    private @Nullable IndexMerge merge;
+    private boolean closed;
+
+    /**
+     * Gives an index a directory for its files. Must be called before the index is used. Changes nothing in the directory, except
+     * that it links files into it; the first step deletes the index files that are not needed.
+     *
+     * @param storage stays open when this object is closed. It may also contain other files
+     * @param snapshot the directory from which to take the files that the index names and the storage lacks, or null
+     * @param heapBatches see {@link #HEAP_BATCHES}
+     * @param wake called from any thread, often with a lock held, when there is work for {@link #step}
+     */
+    public IndexMaintenance(LogIndex index, Storage storage, @Nullable Path snapshot, long heapBatches, Runnable wake)
+            throws IOException {
+        if (heapBatches < 1) {
+            throw new IllegalArgumentException("heapBatches must be at least 1, not " + heapBatches);
+        }
+        this.index = index;
+        this.directory = new IndexDirectory(storage, wake);
+        this.heapBatches = heapBatches;
+        this.wake = wake;
+        IndexFiles loaded = index.files();
+        for (IndexFile file : loaded.list) {
+            directory.adopt(file, snapshot);
+            if (!directory.hasCopy(file)) {
+                withoutCopy.add(file);
+            }
+        }
+        index.attach(new IndexFiles(directory, loaded.list, loaded.endLsn), heapBatches, wake);
+    }
+
+    /** Returns whether so many batches are in the heap that the state should be switched to the version that has files. */
+    public boolean needsUpgrade() {
+        return index.version() < LogIndex.FILES_VERSION && index.batchesInHeap() / UPGRADE_FACTOR >= heapBatches;
+    }
+
+    /** Sets which files must not be deleted although the index no longer uses them, because a saved image names them. */
+    public void keep(Collection<String> names) {
+        kept = Set.copyOf(names);
+        mayDelete = true;
+        wake.run();
+    }
+
+    /**
+     * Does the most urgent piece of work. A step reads or writes a few megabytes, or one file if it repairs or copies it.
+     *
+     * @param freeBytes the disk space that may be used. A merge is not begun unless it needs less than half of that
+     * @return whether there may be more to do at once
+     * @throws IOException if a file cannot be written or read. Nothing is lost, and the next step tries again
+     */
+    public boolean step(long freeBytes) throws IOException {
+        lock.lock();
+        try {
+            if (closed) {
+                return false;
+            }
+            // Deleting comes first, because it may make room. Counting is not held up by a failure to write.
+            deleteUnused();
+            boolean counted = countRemovals();
+            return flush() || repair() || counted || copy() || merge(freeBytes);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    // ---- from the heap into a file
+
+    private boolean flush() throws IOException {
+        IndexFiles before = index.files();
+        long endLsn = index.nextLsn();
+        if (index.version() < LogIndex.FILES_VERSION || index.batchesInHeap() < heapBatches || endLsn <= before.endLsn) {
+            return false;
+        }
+        List<LogState> logs = new ArrayList<>();
+        List<IndexFile> files = new ArrayList<>(before.list);
+        try (var writer = new IndexFileWriter(directory, before.endLsn, endLsn)) {
+            for (Iterator<LogState> all = index.byId.inOrder(); all.hasNext(); ) {
+                LogState log = all.next();
+                BatchIndex batches = log.copyIfInHeap();
+                if (batches != null) {
+                    logs.add(log);
+                    batches.visitHeap(Chunk.Key.OFFSET, 0, batch -> batch.lsn < endLsn && add(writer, log.id, batch));
+                }
+            }
+            IndexFile file = writer.finish();
+            if (file != null) {
+                files.add(file);
+            }
+        }
+        publish(files, endLsn);
+        logs.forEach(log -> index.moveToFiles(log, endLsn));
+        return true;
+    }
+
+    private static boolean add(IndexFileWriter writer, long logId, Chunk batch) {
+        try {
+            writer.add(logId, batch.batch());
+            return true;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void publish(List<IndexFile> files, long endLsn) {
+        IndexFiles before = index.files();
+        index.replaceFiles(new IndexFiles(directory, files, endLsn));
+        replaced.add(before);
+        mayDelete = true;
+    }
+
+    // ---- removed batches
+
+    /** Makes a step for each of some logs. A log whose files cannot be read waits for their repair. */
+    @SuppressWarnings("NonAtomicVolatileUpdate") // only the holder of the lock writes deadBatches
+    private boolean countRemovals() {
+        boolean progress = false;
+        long[] read = {0};
+        for (int left = index.withRemovals.size(); left > 0 && read[0] < 1 << 16; left--) {
+            LogState log = index.withRemovals.poll();
+            if (log == null) {
+                break;
+            }
+            try {
+                FiledBatches.Counted counted = log.batches(index.files()).countRemoved((file, batch) -> {
+                    read[0]++;
+                    file.deadBatches++;
+                    index.removed(batch);
+                });
+                read[0] += 64; // for the search
+                progress = true;
+                index.counted(log, counted);
+            } catch (UncheckedIOException e) {
+                index.withRemovals.add(log);
+            }
+        }
+        return progress;
+    }
+
+    private void deleteUnused() throws IOException {
+        IndexFiles current = index.files();
+        int unneeded = IndexFiles.firstEndingAbove(current.list, index.neededLsn());
+        if (unneeded > 0) {
+            List<IndexFile> dropped = current.list.subList(0, unneeded);
+            if (merge != null && merge.inputs.stream().anyMatch(dropped::contains)) {
+                abandonMerge();
+            }
+            publish(current.list.subList(unneeded, current.list.size()), current.endLsn);
+        }
+        if (replaced.removeIf(IndexFiles::retire)) {
+            mayDelete = true;
+        }
+        if (mayDelete) {
+            mayDelete = false;
+            Set<String> names = new HashSet<>(kept);
+            index.files().list.forEach(file -> names.add(file.name));
+            replaced.forEach(files -> files.list.forEach(file -> names.add(file.name)));
+            if (merge != null) {
+                names.add(merge.output.name);
+            }
+            try {
+                directory.deleteAllBut(names);
+            } catch (IOException e) {
+                mayDelete = true;
+                throw e;
+            }
+        }
+    }
+
+    // ---- merging
+
+    private boolean merge(long freeBytes) throws IOException {
+        IndexFiles current = index.files();
+        IndexMerge running = merge;
+        if (running == null) {
+            List<IndexFile> inputs = IndexMerge.choose(current.list);
+            long bytes = 2 * inputs.stream().mapToLong(IndexFile::bytes).sum();
+            if (inputs.isEmpty() || bytes > freeBytes / 2 || inputs.stream().anyMatch(lost::contains)) {
+                return false;
+            }
+            running = new IndexMerge(directory, inputs, this::offsetsToKeep);
+            merge = running;
+        }
+        try {
+            if (!running.step()) {
+                replace(running.inputs, running.finish());
+                abandonMerge();
+            }
+            return true;
+        } catch (IOException | RuntimeException | Error e) {
+            abandonMerge();
+            throw e;
+        }
+    }
+
+    private void replace(List<IndexFile> old, @Nullable IndexFile file) {
+        IndexFiles current = index.files();
+        List<IndexFile> files = new ArrayList<>(current.list);
+        int at = files.indexOf(old.getFirst());
+        files.subList(at, at + old.size()).clear();
+        if (file != null) {
+            files.add(at, file);
+        }
+        publish(files, current.endLsn);
+    }
+
+    private @Nullable LiveOffsets offsetsToKeep(long logId) {
+        LogState log = index.byId.get(logId);
+        return log == null ? null : log.uncountedOffsets();
+    }
+
+    private void abandonMerge() throws IOException {
+        IndexMerge running = merge;
+        merge = null;
+        if (running != null) {
+            running.close();
+        }
+    }
+
+    // ---- damage
+
+    private boolean copy() throws IOException {
+        IndexFile file = withoutCopy.peek();
+        if (file == null) {
+            return false;
+        }
+        try {
+            if (index.files().list.contains(file) && !directory.hasCopy(file)) {
+                directory.copy(file);
+            }
+        } catch (UncheckedIOException e) {
+            LOG.debug("the repair of {} decides", file.name, e);
+        }
+        withoutCopy.remove();
+        return true;
+    }
+
+    private boolean repair() throws IOException {
+        if (directory.damaged.isEmpty()) {
+            return false;
+        }
+        Set<IndexFile> current = Set.copyOf(index.files().list);
+        directory.damaged.retainAll(current);
+        lost.retainAll(current);
+        for (IndexFile file : directory.damaged) {
+            if (!lost.contains(file)) {
+                try {
+                    directory.repair(file);
+                    repaired.incrementAndGet();
+                } catch (UncheckedIOException e) {
+                    lost.add(file);
+                    LOG.error("batches from LSN {} to {} may be unreadable: {}", file.fromLsn, file.toLsn, e.getMessage());
+                }
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns the names of the current files. */
+    public List<String> files() {
+        return index.files().list.stream().map(file -> file.name).toList();
+    }
+
+    /** Returns the disk space of the current files and their copies. */
+    public long bytesOnDisk() {
+        return 2 * index.files().list.stream().mapToLong(IndexFile::bytes).sum();
+    }
+
+    /** Returns the number of repairs so far. After each, links to the file that were made earlier lead to the damaged one. */
+    public long repairs() {
+        return repaired.get();
+    }
+
+    /** Returns the names of the files that could not be repaired from their copies. */
+    public List<String> lostFiles() {
+        return lost.stream().map(file -> file.name).sorted().toList();
+    }
+
+    /**
+     * Verifies one of the {@link #files} and its copy, unless it has been replaced meanwhile. Damage is repaired by a later step,
+     * and one that has failed before is tried again.
+     *
+     * @param pace is told the number of bytes after each read, and may block or throw
+     */
+    public void verify(String name, IntConsumer pace) {
+        try (IndexFiles pinned = index.pinFiles()) {
+            for (IndexFile file : pinned.list) {
+                if (file.name.equals(name) && (!directory.verify(file, pace) || lost.contains(file))) {
+                    lost.remove(file);
+                    wake.run();
+                }
+            }
+        }
+    }
+
+    /** Returns whether this is the name of an index file. The name of a copy is not. */
+    public static boolean isFileName(String name) {
+        return IndexFile.idIn(name) != null;
+    }
+
+    /**
+     * Verifies an index file that does not belong to an open index.
+     *
+     * @param name the name that the file had when it was written
+     * @throws MalformedException if it is damaged or incomplete
+     */
+    public static void verify(String name, StorageFile file) throws IOException, MalformedException {
+        Long id = IndexFile.idIn(name);
+        long length = file.length();
+        if (id == null || length == 0 || length % IndexFile.BLOCK_BYTES != 0) {
+            throw new MalformedException("found " + name + " with " + length
+                    + " bytes, expected an index file with whole blocks of " + IndexFile.BLOCK_BYTES);
+        }
+        int blocks = Math.toIntExact(length / IndexFile.BLOCK_BYTES);
+        byte[] block = new byte[IndexFile.BLOCK_BYTES];
+        for (int number = 0; number < blocks; number++) {
+            if (file.read(ByteBuffer.wrap(block), (long) number * block.length) != block.length
+                    || !IndexFile.isIntact(block, id, number, blocks)) {
+                throw new MalformedException("block " + number + " of the index file " + name + " is damaged");
+            }
+        }
+    }
+
+    /** Waits for a step in progress, and closes the files. Reads of batches in files fail from then on. */
+    @Override
+    public void close() throws IOException {
+        lock.lock();
+        try (directory) {
+            closed = true;
+            abandonMerge();
+        } finally {
+            lock.unlock();
+        }
+    }
+}

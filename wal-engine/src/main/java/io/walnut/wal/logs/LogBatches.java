@@ -1,0 +1,155 @@
+package io.walnut.wal.logs;
+
+import io.walnut.wal.logs.Chunk.Key;
+import io.walnut.wal.logs.FiledBatches.Counted;
+import io.walnut.wal.logs.FiledBatches.Removal;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The live batches of a log at one moment, whether they are in the heap or in files. Its methods hold no lock, so reading a file
+ * never delays a command. For one thread.
+ *
+ * @param index a copy that nothing else uses
+ * @param files must have all batches that {@code index} counts as filed, and be pinned
+ */
+record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, BatchIndex index, IndexFiles files) {
+    /** A step on a removal reads at most this many batches. */
+    private static final int STEP_BATCHES = 1 << 16;
+
+    private LiveOffsets live() {
+        return new LiveOffsets(info.startOffset(), compaction.removed());
+    }
+
+    /** Passes on the batches from the first one that reaches a key, until the visitor returns false. */
+    void visit(Key key, long value, Predicate<Chunk> visitor) {
+        if (visitFiles(live(), key, value, visitor)) {
+            index.visitHeap(key, value, visitor);
+        }
+    }
+
+    private boolean visitFiles(LiveOffsets live, Key key, long value, Predicate<Chunk> visitor) {
+        long heapOffset = index.heapOffset();
+        if (index.filed == null || (key == Key.OFFSET ? live.next(value) : live.next(0)) >= heapOffset) {
+            return true;
+        }
+        FiledBatchCursor cursor = cursor();
+        Chunk batch = cursor.seek(key, key == Key.OFFSET ? live.next(value) : value);
+        while (batch != null && batch.baseOffset() < heapOffset) {
+            if (live.include(batch) && !visitor.test(batch)) {
+                return false;
+            }
+            long next = live.next(batch.endOffset);
+            batch = next < heapOffset ? cursor.skipTo(next) : null;
+        }
+        return true;
+    }
+
+    private FiledBatchCursor cursor() {
+        return new FiledBatchCursor(files, info.id(), index.firstLsn(), index.lastLsn());
+    }
+
+    /** Returns up to {@code limit} batches from the one that contains {@code offset}, or from the first one after it. */
+    List<BatchLocation> from(long offset, int limit) {
+        if (Math.max(offset, info.startOffset()) >= info.endOffset() || limit < 1) {
+            return List.of();
+        }
+        var found = new ArrayList<BatchLocation>(Math.min(limit, 10));
+        // The first batch may have live records only below the offset. It is returned nevertheless.
+        long from = Math.min(offset, compaction.removed().skipBack(offset + 1) - 1);
+        visit(Key.OFFSET, from, batch -> batch.endOffset <= offset || (found.add(batch.batch()) && found.size() < limit));
+        return found;
+    }
+
+    /** Returns the offset of the first batch appended at or after a time, or the end of the log if there is none. */
+    long offsetAt(long timestampMs) {
+        return timestampMs > index.lastTimestampMs() ? info.endOffset() : firstOffset(Key.TIME, timestampMs, _ -> true);
+    }
+
+    /** Returns the offset to which the log must be trimmed so that at most {@code maxBytes} are left. Keeps the newest batch. */
+    private long offsetKeeping(long maxBytes) {
+        long[] left = {bytes()};
+        return firstOffset(Key.OFFSET, 0, batch -> {
+            boolean kept = left[0] <= maxBytes || batch.endOffset == info.endOffset();
+            left[0] -= batch.bytes;
+            return kept;
+        });
+    }
+
+    private long firstOffset(Key key, long value, Predicate<Chunk> matches) {
+        long[] found = {info.endOffset()};
+        visit(key, value, batch -> {
+            boolean match = matches.test(batch);
+            if (match) {
+                found[0] = Math.max(info.startOffset(), batch.baseOffset());
+            }
+            return !match;
+        });
+        return found[0];
+    }
+
+    /** Returns the offset to which the limits on age and bytes require the log to be trimmed; 0 if it has none. */
+    long offsetWithinLimits(long nowMs, Rewinds rewinds) {
+        return Math.max(
+                settings.maxAgeMs() > 0 ? offsetAt(rewinds.stored(nowMs - settings.maxAgeMs())) : 0,
+                settings.maxBytes() > 0 ? offsetKeeping(settings.maxBytes()) : 0);
+    }
+
+    /** Returns the total length of the batches. */
+    long bytes() {
+        finishRemovals();
+        FiledBatches filed = index.filed;
+        return index.bytesInHeap() + (filed == null ? 0 : filed.bytes());
+    }
+
+    /** Counts all pending removals, for this copy only. */
+    void finishRemovals() {
+        for (FiledBatches filed = index.filed; filed != null && !filed.pending().isEmpty(); filed = index.filed) {
+            index.filed = filed.after(countRemoved((_, _) -> {}));
+        }
+    }
+
+    /** Reads some of the batches that the first pending removal concerns, and passes on those that it has removed. */
+    Counted countRemoved(BiConsumer<IndexFile, Chunk> removed) {
+        List<Removal> pending = Objects.requireNonNull(index.filed).pending();
+        Removal removal = pending.getFirst();
+        OffsetRanges offsets = removal.offsets();
+        FiledBatchCursor cursor = cursor();
+        Chunk batch = offsets.size() == 0 ? null : cursor.seek(Key.OFFSET, offsets.from(0));
+        long bytes = 0;
+        int range = 0;
+        for (int read = 1; batch != null && batch.baseOffset() < removal.heapOffset(); read++) {
+            if (removal.before().include(batch) && !removal.after().include(batch)) {
+                bytes += batch.bytes;
+                removed.accept(cursor.file(), batch);
+            }
+            long done = batch.endOffset;
+            while (range < offsets.size() && offsets.to(range) <= done) {
+                range++;
+            }
+            if (range == offsets.size()) {
+                break;
+            }
+            if (read == STEP_BATCHES) {
+                OffsetRanges rest = offsets.within(done, Long.MAX_VALUE);
+                return new Counted(
+                        bytes, new Removal(removal.before(), removal.after(), rest, removal.heapOffset()), null);
+            }
+            batch = cursor.skipTo(Math.max(done, offsets.from(range)));
+        }
+        // Later removals need to find their batches, so the first LSN must not pass them yet.
+        return new Counted(bytes, null, firstFiled(pending.size() > 1 ? removal.after() : live()));
+    }
+
+    private @Nullable BatchLocation firstFiled(LiveOffsets live) {
+        List<BatchLocation> first = new ArrayList<>(1);
+        boolean _ = visitFiles(live, Key.OFFSET, 0, batch -> !first.add(batch.batch()));
+        return first.isEmpty() ? null : first.getFirst();
+    }
+}
