@@ -115,8 +115,7 @@ final class AdminCalls {
                 .setLogId(describe(log, end).id())
                 .build();
         // A compaction can take longer than an attempt usually may.
-        Caller patient = new Caller(new ClusterAccess(
-                cluster.transport(), cluster.router(), cluster.search(), cluster.deadline(), cluster.deadline()));
+        Caller patient = new Caller(cluster.withAttemptTimeout(cluster.deadline()));
         CompactLogResponse answer = patient.call(LogServiceGrpc.getCompactLogMethod(), request, end);
         return LogDetails.of(answer.getLog(), answer.getDetails());
     }

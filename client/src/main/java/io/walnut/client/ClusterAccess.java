@@ -13,6 +13,8 @@ record ClusterAccess(
         Transport transport,
         Router router,
         LeaderSearch search,
+        ReadBalancer balancer,
+        TailHeartbeats heartbeats,
         Duration deadline,
         Duration attemptTimeout,
         @Nullable AppendTracer tracer) {
@@ -24,15 +26,24 @@ record ClusterAccess(
      * of it, so that a node that hangs leaves time for another.
      */
     ClusterAccess(Transport transport, Router router, Duration deadline) {
-        this(transport, router, new LeaderSearch(transport, router), deadline, attemptTimeout(deadline));
+        this(transport, router, deadline, true, null);
     }
 
-    ClusterAccess(Transport transport, Router router, LeaderSearch search, Duration deadline, Duration attemptTimeout) {
-        this(transport, router, search, deadline, attemptTimeout, null);
+    ClusterAccess(
+            Transport transport, Router router, Duration deadline, boolean spreadReads, @Nullable AppendTracer tracer) {
+        this(
+                transport,
+                router,
+                new LeaderSearch(transport, router),
+                new ReadBalancer(transport, router, spreadReads),
+                new TailHeartbeats(transport),
+                deadline,
+                attemptTimeout(deadline),
+                tracer);
     }
 
-    ClusterAccess withTracer(@Nullable AppendTracer newTracer) {
-        return new ClusterAccess(transport, router, search, deadline, attemptTimeout, newTracer);
+    ClusterAccess withAttemptTimeout(Duration timeout) {
+        return new ClusterAccess(transport, router, search, balancer, heartbeats, deadline, timeout, tracer);
     }
 
     private static Duration attemptTimeout(Duration deadline) {

@@ -25,11 +25,16 @@ final class MessageStream<Q, R> implements ClientResponseObserver<Q, R>, AutoClo
 
     private final BlockingQueue<Event<R>> events = new LinkedBlockingQueue<>();
     private volatile @Nullable ClientCallStreamObserver<Q> call;
+    private volatile Runnable onMessage = () -> {};
 
-    static <Q, R> MessageStream<Q, R> open(Channel channel, MethodDescriptor<Q, R> method, Q request) {
-        MessageStream<Q, R> stream = new MessageStream<>();
-        ClientCalls.asyncServerStreamingCall(channel.newCall(method, CallOptions.DEFAULT), request, stream);
-        return stream;
+    /**
+     * Starts the call, once.
+     *
+     * @param arrived runs when a message arrives, which may be long before it is taken. It must not block
+     */
+    void start(Channel channel, MethodDescriptor<Q, R> method, Q request, Runnable arrived) {
+        onMessage = arrived;
+        ClientCalls.asyncServerStreamingCall(channel.newCall(method, CallOptions.DEFAULT), request, this);
     }
 
     /** Returns the next event, or null if none came in time. */
@@ -51,6 +56,7 @@ final class MessageStream<Q, R> implements ClientResponseObserver<Q, R>, AutoClo
 
     @Override
     public void onNext(R message) {
+        onMessage.run();
         events.add(new Event<>(message, null));
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import io.grpc.Channel;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
@@ -16,14 +17,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Fetches the records of a {@link LogReader} from a node, and continues at another node when one fails or sends damaged bytes. If
- * the reader is pinned to a node, the fetcher only ever asks that one.
+ * the reader is pinned to a node, the fetcher only ever asks that one. Otherwise the {@link ReadBalancer} chooses the node if it can,
+ * and the {@link Router} if not.
  *
  * <p>Used by the thread that iterates over the reader, except for {@link #endOffset}, {@link #close} and {@link #clientClosed}.
  */
 final class RecordFetcher {
     private static final int MAX_DAMAGED_IN_A_ROW = 3;
-    private static final int HEARTBEAT_MS = 1_000;
-    private static final Duration LONGEST_SILENCE = Duration.ofSeconds(3);
+
+    /** How long a read waits for the first answer of a member that was chosen only to spread the load. */
+    private static final Duration FIRST_PAGE_TIMEOUT = Duration.ofMillis(200);
 
     private final String log;
     private final ClusterAccess cluster;
@@ -49,6 +52,15 @@ final class RecordFetcher {
 
     /** Null until {@link #fetch} opens a stream, and again after each failure. */
     private volatile @Nullable MessageStream<?, ReadResponse> stream;
+
+    /** The heartbeats of the current stream, if that is a tail. */
+    private volatile TailHeartbeats.@Nullable Tail heartbeat;
+
+    /** Whether the balancer has chosen {@code endpoint}. */
+    private boolean balanced;
+
+    /** Whether the balancer has chosen another node than the router would have, so that a failure says nothing about the cluster. */
+    private boolean diverted;
 
     /** True once the current stream has delivered a message. */
     private boolean heard;
@@ -125,6 +137,10 @@ final class RecordFetcher {
         if (open != null) {
             open.close();
         }
+        TailHeartbeats.Tail watched = heartbeat;
+        if (watched != null) {
+            watched.close();
+        }
     }
 
     private void hangUp() {
@@ -141,7 +157,7 @@ final class RecordFetcher {
         // A tail that has begun may be silent for long. In any other case a silent node is given up after the time of
         // an attempt, even if the caller only ever waits for shorter times.
         boolean maySayNothing = heard && tail && !beats;
-        Duration longest = beats ? LONGEST_SILENCE : cluster.attemptTimeout();
+        Duration longest = longestSilence();
         long left = longest.toNanos() - (beats ? waitedNanos : silenceNanos());
         long patience = maySayNothing ? nanos : Math.min(nanos, Math.max(0, left));
         long from = clock.nanoTime();
@@ -187,35 +203,109 @@ final class RecordFetcher {
         return true;
     }
 
+    private Duration longestSilence() {
+        TailHeartbeats.Tail watched = heartbeat;
+        if (beats && watched != null) {
+            return watched.longestSilence();
+        }
+        Duration attempt = cluster.attemptTimeout();
+        return diverted && !tail && !heard && FIRST_PAGE_TIMEOUT.compareTo(attempt) < 0 ? FIRST_PAGE_TIMEOUT : attempt;
+    }
+
     private long silenceNanos() {
         return clock.nanoTime() - heardNanos;
     }
 
     private MessageStream<?, ReadResponse> open() {
-        if (pinned != null) {
-            endpoint = pinned;
-        } else if (retryUntil != null && damage.isAt(received.next())) {
-            endpoint = cluster.router().after(endpoint); // appends keep leading the router back to the leader
-        } else if (endpoint.isEmpty() || retryUntil != null) {
-            endpoint = retries.target();
-        }
+        chooseEndpoint();
         heard = false;
         beats = false;
         waitedNanos = 0;
         heardNanos = clock.nanoTime();
-        var channel = cluster.transport().channel(endpoint);
-        MessageStream<?, ReadResponse> opened = tail
-                ? MessageStream.open(channel, PageParser.in(LogServiceGrpc.getTailMethod()), tailRequest())
-                : MessageStream.open(channel, PageParser.in(LogServiceGrpc.getReadMethod()), readRequest());
+        Channel channel = cluster.transport().channel(endpoint);
+        MessageStream<?, ReadResponse> opened = tail ? openTail(channel) : openRead(channel);
         stream = opened;
         if (closed || clientClosed) {
             // Whoever has just closed the reader may not have seen this stream.
-            opened.close();
+            closeStream();
         }
         return opened;
     }
 
-    private TailRequest tailRequest() {
+    private void chooseEndpoint() {
+        if (pinned != null) {
+            endpoint = pinned;
+        } else if (retryUntil != null && damage.isAt(received.next())) {
+            useUnbalanced(cluster.router().after(endpoint)); // appends keep leading the router back to the leader
+        } else if (retryUntil != null || endpoint.isEmpty()) {
+            // The tails of a member that has failed are spread over the others. Any other retry follows the router.
+            boolean mayBalance = retryUntil == null || (tail && diverted);
+            if (!mayBalance || !useBalanced(balancedMember())) {
+                useUnbalanced(retries.target());
+            }
+        }
+    }
+
+    /**
+     * Reads that are content with older data are not spread. Every member would meet their demand, but one read could then see less
+     * than the one before it.
+     */
+    private @Nullable String balancedMember() {
+        if (tail) {
+            return cluster.balancer().nextMember();
+        }
+        return linearizable ? cluster.balancer().forRead() : null;
+    }
+
+    /** Returns false if there is no member. */
+    private boolean useBalanced(@Nullable String member) {
+        if (member == null) {
+            return false;
+        }
+        endpoint = member;
+        balanced = true;
+        diverted = !member.equals(cluster.router().target());
+        return true;
+    }
+
+    private void useUnbalanced(String node) {
+        endpoint = node;
+        balanced = false;
+        diverted = false;
+    }
+
+    /** A tail lasts, so one that was opened before the balancer could choose a member moves there later. */
+    private void rebalanceTail() {
+        String current = endpoint;
+        if (useBalanced(balancedMember()) && !endpoint.equals(current)) {
+            hangUp();
+        }
+    }
+
+    private MessageStream<?, ReadResponse> openRead(Channel channel) {
+        MessageStream<ReadRequest, ReadResponse> opened = new MessageStream<>();
+        opened.start(channel, PageParser.in(LogServiceGrpc.getReadMethod()), readRequest(), () -> {});
+        return opened;
+    }
+
+    private MessageStream<?, ReadResponse> openTail(Channel channel) {
+        MessageStream<TailRequest, ReadResponse> opened = new MessageStream<>();
+        TailHeartbeats.Tail watched = cluster.heartbeats().add(endpoint, opened::onError);
+        heartbeat = watched;
+        try {
+            opened.start(
+                    channel,
+                    PageParser.in(LogServiceGrpc.getTailMethod()),
+                    tailRequest(watched.interval()),
+                    watched::heard);
+        } catch (RuntimeException | Error e) { // from an interceptor
+            watched.close();
+            throw e;
+        }
+        return opened;
+    }
+
+    private TailRequest tailRequest(Duration heartbeatInterval) {
         TailRequest.Builder request = TailRequest.newBuilder()
                 .setLog(log)
                 .setLogId(logId)
@@ -223,12 +313,11 @@ final class RecordFetcher {
                 .setFilter(options.filter)
                 .setAcceptsGaps(true)
                 .setConsistency(consistency())
-                .setHeartbeatMs(HEARTBEAT_MS);
+                .setHeartbeatMs((int) heartbeatInterval.toMillis());
         return (wantsFreshness() ? request.setFreshness(options.freshness) : request).build();
     }
 
     private ReadRequest readRequest() {
-
         return ReadRequest.newBuilder()
                 .setLog(log)
                 .setLogId(logId)
@@ -279,6 +368,8 @@ final class RecordFetcher {
         retries.reset();
         if (tail && message.getSealed() && received.next() >= message.getEndOffset()) {
             ended = true;
+        } else if (tail && pinned == null && !balanced && message.getAtEnd() && !received.isComplete()) {
+            rebalanceTail();
         }
     }
 
@@ -335,7 +426,8 @@ final class RecordFetcher {
     private void askAnotherNode(WalnutException failure) {
         hangUp();
         retryUntil = null;
-        endpoint = cluster.router().otherThan(endpoint);
+        cluster.balancer().avoid(endpoint);
+        useUnbalanced(cluster.router().otherThan(endpoint));
         if (!cluster.newDeadline().sleep(Backoff.millis(damaged))) {
             throw interrupted(failure);
         }
@@ -366,9 +458,7 @@ final class RecordFetcher {
         }
         failures.add(endpoint, failure, leaderAddress);
         // Before the deadline is checked, so that the router learns of the last failure, too.
-        long pauseMillis = pinned != null
-                ? retries.pauseMillisBeforeSameNode(endpoint)
-                : retries.pauseMillisAfter(endpoint, failure, leaderAddress);
+        long pauseMillis = pauseMillisAfter(failure, leaderAddress);
         if (until.passed()) {
             // A later call begins at the next node, with a deadline of its own.
             endpoint = "";
@@ -379,6 +469,22 @@ final class RecordFetcher {
         if (pauseMillis > 0 && !until.sleep(pauseMillis)) {
             throw interrupted(failure);
         }
+    }
+
+    private long pauseMillisAfter(WalnutException failure, String leaderAddress) {
+        if (pinned != null) {
+            return retries.pauseMillisBeforeSameNode(endpoint);
+        }
+        if (failure instanceof WalnutException.Overloaded || failure instanceof WalnutException.PermissionDenied) {
+            diverted = false; // the member is in order, and other readers may use it
+        } else {
+            cluster.balancer().avoid(endpoint);
+        }
+        if (diverted) {
+            cluster.transport().failed(endpoint);
+            return 0;
+        }
+        return retries.pauseMillisAfter(endpoint, failure, leaderAddress);
     }
 
     private WalnutException interrupted(Throwable cause) {

@@ -83,6 +83,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         private @Nullable Tls tls;
         private @Nullable Supplier<AccessToken> token;
         private @Nullable AppendTracer tracer;
+        private boolean spreadReads = true;
         private ClientClock clock = ClientClock.SYSTEM;
         private Supplier<Transport> transport =
                 () -> Transport.overTcp(new Dialer(tls, token == null ? null : token.get()));
@@ -163,6 +164,15 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
             return interceptor(Transport.identifyingAs(id));
         }
 
+        /**
+         * Sets whether reads and tails are spread over the members that are up and have caught up, which is the default. Otherwise they
+         * go to the same node as all other calls. That can be better if some members are far away.
+         */
+        public Builder spreadReads(boolean spread) {
+            spreadReads = spread;
+            return this;
+        }
+
         Builder clock(ClientClock source) {
             clock = source;
             return this;
@@ -185,8 +195,12 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
 
         private Walnut build(Transport over, Runnable onClose) {
             return new Walnut(
-                    new ClusterAccess(over.through(interceptors).withClock(clock), new Router(endpoints), deadline)
-                            .withTracer(tracer),
+                    new ClusterAccess(
+                            over.through(interceptors).withClock(clock),
+                            new Router(endpoints),
+                            deadline,
+                            spreadReads,
+                            tracer),
                     onClose);
         }
 

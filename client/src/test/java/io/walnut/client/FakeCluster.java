@@ -54,8 +54,10 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -122,6 +124,20 @@ public final class FakeCluster implements AutoCloseable {
     private String leader = "n1:7420";
     private volatile Function<AppendRequest, Fault> fault = request -> Fault.NONE;
     final Map<String, Function<StoredBatch, StoredBatch>> readDamage = new ConcurrentHashMap<>();
+    /** Changes what a node says of itself. */
+    final Map<String, Consumer<StatusResponse.Builder>> statusChanges = new ConcurrentHashMap<>();
+
+    /** The node of each read call, in order. */
+    final List<String> reads = new CopyOnWriteArrayList<>();
+
+    /** The node of each status call. */
+    final List<String> statusCalls = new CopyOnWriteArrayList<>();
+
+    /** Every tail call, in order. */
+    final List<TailCall> tails = new CopyOnWriteArrayList<>();
+
+    record TailCall(String endpoint, int heartbeatMs) {}
+
     private volatile boolean beating;
     private final Set<String> silent = ConcurrentHashMap.newKeySet();
     private final Set<String> cutOff = ConcurrentHashMap.newKeySet();
@@ -441,6 +457,7 @@ public final class FakeCluster implements AutoCloseable {
 
         @Override
         public void status(StatusRequest request, StreamObserver<StatusResponse> client) {
+            statusCalls.add(endpoint);
             if (silent.contains(endpoint)) {
                 return;
             }
@@ -454,6 +471,7 @@ public final class FakeCluster implements AutoCloseable {
                             .setId(node)
                             .setClientAddress(advertisedPrefix + node)
                             .build()));
+            statusChanges.getOrDefault(endpoint, unchanged -> {}).accept(status);
             client.onNext(status.build());
             client.onCompleted();
         }
@@ -742,6 +760,7 @@ public final class FakeCluster implements AutoCloseable {
 
         @Override
         public void read(ReadRequest request, StreamObserver<ReadResponse> client) {
+            reads.add(endpoint);
             if (silent.contains(endpoint)) {
                 return;
             }
@@ -777,6 +796,7 @@ public final class FakeCluster implements AutoCloseable {
         @Override
         public void tail(TailRequest request, StreamObserver<ReadResponse> client) {
             ServerCallStreamObserver<ReadResponse> call = (ServerCallStreamObserver<ReadResponse>) client;
+            tails.add(new TailCall(endpoint, request.getHeartbeatMs()));
             call.setOnCancelHandler(FakeCluster.this::wakeTails);
             if (!silent.contains(endpoint)) {
                 executor.execute(() -> follow(request, request.getFromOffset(), call));
