@@ -4,6 +4,7 @@ import io.walnut.node.logs.Pages;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import java.util.List;
 import java.util.Map;
@@ -61,6 +62,15 @@ public final class LogView {
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
     public List<LogInfo> list(String prefix, String after, int limit) {
         return state.index().list(prefix, after, limit);
+    }
+
+    /** Adds a listener, which stays in place when a snapshot is loaded. */
+    public void addListener(LogIndex.Listener listener) {
+        state.addListener(listener);
+    }
+
+    public void removeListener(LogIndex.Listener listener) {
+        state.removeListener(listener);
     }
 
     /** Returns the number of logs. */

@@ -515,6 +515,16 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
+    public void addListener(LogIndex.Listener listener) {
+        view.addListener(listener);
+    }
+
+    @Override
+    public void removeListener(LogIndex.Listener listener) {
+        view.removeListener(listener);
+    }
+
+    @Override
     public StatusResponse status() {
         return StatusAnswer.of(group, config, version, startedMs);
     }

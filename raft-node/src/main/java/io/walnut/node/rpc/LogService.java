@@ -77,7 +77,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         this.transactions = new Transactions(logs, appends, lookup, wait, config.limits());
         this.errors = errors;
         this.metrics = metrics;
-        this.tails = new TailWaiters(logs, config.electionTimeout());
+        this.tails = new TailWaiters(logs);
     }
 
     @Override

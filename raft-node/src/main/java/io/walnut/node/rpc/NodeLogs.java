@@ -9,6 +9,7 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -134,6 +135,11 @@ public interface NodeLogs {
     void addAppliedListener(LongConsumer listener);
 
     void removeAppliedListener(LongConsumer listener);
+
+    /** Tells the listener which logs change, and when a snapshot has replaced all of them. */
+    void addListener(LogIndex.Listener listener);
+
+    void removeListener(LogIndex.Listener listener);
 
     StatusResponse status();
 

@@ -52,7 +52,7 @@ final class ReadSession implements AutoCloseable {
     private long pageApplied;
 
     private long beatNanos; // 0: the client does not want heartbeats
-    private volatile long sentNanos;
+    private long sentNanos;
 
     ReadSession(
             NodeLogs logs,
@@ -131,12 +131,20 @@ final class ReadSession implements AutoCloseable {
         boolean mayBeStale =
                 request.getConsistency() == ReadConsistency.READ_CONSISTENCY_COMMITTED && !request.hasFreshness();
         if (request.getHeartbeatMs() != 0) {
-            beatNanos = TimeUnit.MILLISECONDS.toNanos(
-                    Math.max(SHORTEST_BEAT_MS, Integer.toUnsignedLong(request.getHeartbeatMs())));
+            long wantedMs = Math.max(SHORTEST_BEAT_MS, Integer.toUnsignedLong(request.getHeartbeatMs()));
+            beatNanos = TimeUnit.MILLISECONDS.toNanos(wantedMs) - TailWaiters.TICK.toNanos(); // so that none is late
         }
-        long next = request.getFromOffset();
+        try (TailWaiters.Waiter waiter = waiters.register(log.id(), !mayBeStale)) {
+            follow(log, request.getFromOffset(), mayBeStale, waiters, waiter);
+        }
+    }
+
+    private void follow(LogInfo log, long from, boolean mayBeStale, TailWaiters waiters, TailWaiters.Waiter waiter)
+            throws RequestException {
+        long next = from;
         boolean sentEnd = false;
         while (true) {
+            waiter.reset();
             LogInfo now = current(log);
             Page page = page(now, next, Long.MAX_VALUE, MESSAGE_BYTES);
             boolean advanced = page.nextOffset() > next;
@@ -157,17 +165,18 @@ final class ReadSession implements AutoCloseable {
                 return;
             }
             if (atEnd) {
-                long from = next;
-                // Checks the client last: the other checks may wait for a lock, which consumes an earlier unpark.
-                waiters.await(() -> hasMore(log, from)
-                        || (!mayBeStale && logs.stale().isPresent())
-                        || isBeatDue()
-                        || client.isCancelled());
                 Optional<String> stale = mayBeStale ? Optional.empty() : logs.stale();
-                if (stale.isPresent() && !hasMore(log, from)) {
+                if (stale.isPresent() && !hasMore(log, next)) {
                     throw RequestException.of(
                             ErrorCode.ERROR_CODE_UNAVAILABLE,
                             "this node " + stale.get() + ", and may miss new records; tail the log at another node");
+                }
+                if (beatNanos > 0) {
+                    waiter.wakeAt(sentNanos + beatNanos);
+                }
+                // Checked last: the calls above may wait for a lock, which consumes the unpark of a cancellation.
+                if (!client.isCancelled()) {
+                    waiter.await();
                 }
             }
             if (waiters.isClosed()) {

@@ -41,6 +41,10 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     private final TreeMap<String, LogInfo> logs = new TreeMap<>();
     private final Map<Long, List<StoredBatch>> batches = new HashMap<>();
     private final List<LongConsumer> listeners = new CopyOnWriteArrayList<>();
+    private final List<LogIndex.Listener> logListeners = new CopyOnWriteArrayList<>();
+    /** How often each name was looked up. */
+    private final Map<String, Integer> lookups = new HashMap<>();
+
     private final ArrayDeque<Runnable> held = new ArrayDeque<>();
     private final AppendBatcher<AppendResponse> batcher;
     private final List<String> createdElsewhere = new ArrayList<>();
@@ -131,7 +135,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
             }
             applied++;
         }
-        signal();
+        entry.forEach(item -> signal(item.logId()));
         return responses;
     }
 
@@ -142,12 +146,26 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
                 .orElseThrow();
     }
 
-    private void signal() {
+    private void signal(long logId) {
         listeners.forEach(listener -> listener.accept(applied));
+        logListeners.forEach(listener -> listener.changed(logId));
+    }
+
+    /** Loads a snapshot that lacks a log. */
+    void loadSnapshotWithout(String name) {
+        synchronized (this) {
+            logs.remove(name);
+        }
+        logListeners.forEach(LogIndex.Listener::replaced);
+    }
+
+    synchronized int lookups(String name) {
+        return lookups.getOrDefault(name, 0);
     }
 
     @Override
     public synchronized Optional<LogInfo> find(String name) {
+        lookups.merge(name, 1, Integer::sum);
         return Optional.ofNullable(logs.get(name));
     }
 
@@ -300,7 +318,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
                 log = changed;
             }
         }
-        signal();
+        signal(log.id());
         return CompletableFuture.completedFuture(log);
     }
 
@@ -314,8 +332,18 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
         listeners.remove(listener);
     }
 
+    @Override
+    public void addListener(LogIndex.Listener listener) {
+        logListeners.add(listener);
+    }
+
+    @Override
+    public void removeListener(LogIndex.Listener listener) {
+        logListeners.remove(listener);
+    }
+
     int listeners() {
-        return listeners.size();
+        return listeners.size() + logListeners.size();
     }
 
     @Override

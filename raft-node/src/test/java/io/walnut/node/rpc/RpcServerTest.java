@@ -340,6 +340,36 @@ class RpcServerTest {
     }
 
     @Test
+    void anAppendDoesNotLookAtTheTailsOfOtherLogs() {
+        var _ = stub.createLog(CreateLogRequest.newBuilder().setName("idle").build());
+        for (int i = 0; i < 20; i++) {
+            assertThat(stub.tail(TailRequest.newBuilder().setLog("idle").build())
+                            .next()
+                            .getAtEnd())
+                    .isTrue();
+        }
+        Iterator<ReadResponse> busy =
+                stub.tail(TailRequest.newBuilder().setLog("a/log").build());
+        assertThat(busy.next().getAtEnd()).isTrue();
+        int before = logs.lookups("idle");
+        for (int i = 0; i < 50; i++) {
+            var _ = stub.append(append("new" + i));
+            assertThat(busy.next().getBatchesCount()).isEqualTo(1);
+        }
+        // Each tail may be unparked once by gRPC, which reports that its call is ready.
+        assertThat(logs.lookups("idle") - before).isLessThanOrEqualTo(20);
+    }
+
+    @Test
+    void aLoadedSnapshotReachesAWaitingTail() {
+        Iterator<ReadResponse> tail =
+                stub.tail(TailRequest.newBuilder().setLog("a/log").build());
+        assertThat(tail.next().getAtEnd()).isTrue();
+        logs.loadSnapshotWithout("a/log");
+        assertFails(ErrorCode.ERROR_CODE_LOG_NOT_FOUND, "deleted", tail::next);
+    }
+
+    @Test
     void tailAtTheEndSaysSoAtOnce() {
         Iterator<ReadResponse> tail =
                 stub.tail(TailRequest.newBuilder().setLog("a/log").build());

@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -28,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class Applier implements DurableListener {
     private final LogIndex index;
     private final ReentrantLock applying = new ReentrantLock();
-    private final Condition applied = applying.newCondition();
+    private final Map<Long, Condition> readers = new HashMap<>(); // by the id of their log; guarded by applying
     private final Queue<Pending> pending = new ConcurrentLinkedQueue<>(); // in the order of their LSNs
     private long appliedLsn; // LSN of the next command to apply; guarded by applying
     private volatile @Nullable Exception failure; // written under applying
@@ -41,6 +43,15 @@ final class Applier implements DurableListener {
     Applier(LogIndex index, long nextLsn) {
         this.index = index;
         this.appliedLsn = nextLsn;
+        index.addListener(new LogIndex.Listener() {
+            @Override
+            public void changed(long logId) { // called within applyBelow, which holds the lock
+                Condition waiting = readers.get(logId);
+                if (waiting != null) {
+                    waiting.signalAll();
+                }
+            }
+        });
     }
 
     /**
@@ -74,7 +85,6 @@ final class Applier implements DurableListener {
                 pending.remove();
                 appliedLsn = next.lsn + 1;
             }
-            applied.signalAll();
         } catch (RuntimeException | Error e) {
             // Without this command, later ones would be given other offsets than after the next open.
             defect = new WalPoisonedException(
@@ -110,7 +120,8 @@ final class Applier implements DurableListener {
             for (Pending next = pending.poll(); next != null; next = pending.poll()) {
                 failed.add(next);
             }
-            applied.signalAll(); // nothing more will be applied, so nobody must go on waiting
+            readers.values()
+                    .forEach(Condition::signalAll); // nothing more will be applied, so nobody must go on waiting
         } finally {
             applying.unlock();
         }
@@ -165,11 +176,11 @@ final class Applier implements DurableListener {
     }
 
     /**
-     * Waits until the condition is true, and checks it again whenever commands were applied. Returns false after the timeout.
+     * Waits until the condition is true, and checks it again whenever a command has changed the log. Returns false after the timeout.
      *
      * @throws WalException if the WAL has failed, so that nothing more will be applied
      */
-    boolean await(BooleanSupplier condition, Duration timeout) throws WalException, InterruptedException {
+    boolean await(long logId, BooleanSupplier condition, Duration timeout) throws WalException, InterruptedException {
         long nanos = TimeUnit.NANOSECONDS.convert(timeout); // saturates: a huge timeout waits forever
         applying.lockInterruptibly();
         try {
@@ -180,11 +191,25 @@ final class Applier implements DurableListener {
                 if (nanos <= 0) {
                     return false;
                 }
-                nanos = applied.awaitNanos(nanos);
+                nanos = awaitChange(logId, nanos);
             }
             return true;
         } finally {
             applying.unlock();
+        }
+    }
+
+    /** Like {@link Condition#awaitNanos}. The caller holds the lock. */
+    @SuppressWarnings("WaitNotInLoop") // the caller loops
+    private long awaitChange(long logId, long nanos) throws InterruptedException {
+        Condition changed = readers.computeIfAbsent(logId, _ -> applying.newCondition());
+        try {
+            return changed.awaitNanos(nanos);
+        } finally {
+            // Readers that were signalled and wait for the lock do not count, but they look the condition up again.
+            if (!applying.hasWaiters(changed)) {
+                readers.remove(logId, changed);
+            }
         }
     }
 }

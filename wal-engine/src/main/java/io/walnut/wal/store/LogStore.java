@@ -262,6 +262,7 @@ public final class LogStore implements AutoCloseable {
     boolean awaitMore(String log, long logId, long offset, Duration timeout) throws WalException, InterruptedException {
         boolean[] more = new boolean[1];
         boolean _ = applier.await(
+                logId,
                 () -> {
                     Optional<LogInfo> info = index.describe(log).filter(found -> found.id() == logId);
                     more[0] = info.isEmpty() || info.get().endOffset() > offset;

@@ -9,10 +9,14 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Who waits for the result of a command hears of it, also when the log is poisoned just then. */
@@ -110,6 +114,52 @@ class ApplierTest {
         assertThat(applier.isAppendingTo(7)).isTrue();
         applier.applyBelow(2);
         assertThat(applier.isAppendingTo(7)).isFalse();
+    }
+
+    @Test
+    void aWaitingReaderIsWokenByEachChangeOfItsLogAndByNoOther() throws Exception {
+        LogIndex index = new LogIndex();
+        Applier applier = new Applier(index, 0);
+        apply(applier, create(0));
+        apply(applier, create(1));
+        long own = index.describe("log-0").orElseThrow().id();
+        long other = index.describe("log-1").orElseThrow().id();
+        Semaphore checks = new Semaphore(0);
+        FutureTask<Boolean> reader = new FutureTask<>(() -> applier.await(
+                own,
+                () -> {
+                    checks.release();
+                    return index.describe("log-0").isEmpty();
+                },
+                Duration.ofMinutes(1)));
+        Thread thread = Thread.ofPlatform().daemon().start(reader);
+        assertThat(checks.tryAcquire(1, TimeUnit.MINUTES)).isTrue();
+
+        for (ByteBuffer change : List.of(append(own), new Command.Seal("log-0", own).encode())) {
+            for (int i = 0; i < 20; i++) {
+                apply(applier, append(other));
+                while (thread.getState() != Thread.State.TIMED_WAITING && thread.isAlive()) {
+                    Thread.onSpinWait(); // lets a reader that was woken check its condition
+                }
+            }
+            assertThat(checks.availablePermits()).isZero();
+            apply(applier, change);
+            assertThat(checks.tryAcquire(30, TimeUnit.SECONDS)).isTrue();
+        }
+        apply(applier, new Command.Delete("log-0", own).encode());
+        assertThat(reader.get(30, TimeUnit.SECONDS)).isTrue();
+    }
+
+    private static ByteBuffer append(long logId) {
+        var item = new Command.AppendItem(logId, 0, 0, 0, 1, 0, ByteBuffer.allocate(3));
+        return new Command.Append(1, List.of(item)).encode();
+    }
+
+    private static void apply(Applier applier, ByteBuffer command) {
+        long lsn = applier.appliedLsn();
+        CompletableFuture<Result> result = applier.add(lsn, command);
+        applier.applyBelow(lsn + 1);
+        assertThat(result.join()).isNotInstanceOf(Result.Rejected.class);
     }
 
     private static void await(CyclicBarrier barrier) {
