@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
-import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,8 +58,8 @@ public final class SnapshotPush {
     /** Returns true when the follower has all files, verified and durable, and false if it is too old to take them this way. */
     public boolean run() throws IOException, InterruptedException {
         List<SnapshotFile> files = new ArrayList<>();
-        for (FileInfo file : source.snapshot.getFiles()) {
-            files.add(SnapshotFile.of(file.getPath()));
+        for (Path file : source.links()) {
+            files.add(SnapshotFile.of(file));
         }
         ByteBuffer there = offer(files);
         if (there == null) {

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.io.PastCache;
 import java.io.Closeable;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.function.Function;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.FileChunkProto;
@@ -33,22 +35,28 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
  * Creates the messages with which Ratis installs a snapshot. Usually there are two, {@link #announcement} and {@link #completion},
  * and a {@link SnapshotPush} sends the files in between. An older follower gets the files in the messages of {@link #iterator}.
  *
- * <p>All files are open until {@link #close}, so that they can be deleted when a newer snapshot replaces this one.
+ * <p>The files are read through hard links in {@code sending/REQUEST}, which exist until {@link #close}. A newer snapshot can
+ * therefore replace this one during the transfer. A file is open only while a part of it is being read.
  *
  * <p>The chunks have the format that {@code org.apache.ratis.server.storage.SnapshotManager} expects.
  */
 public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>, Closeable {
-    private record Open(String name, FileChannel channel, long bytes) {}
+    /** The directory for the links of all transfers, beside that of the snapshots. */
+    static final String LINKS = "sending";
+
+    private record Linked(String name, Path link, long bytes) {}
 
     final SnapshotInfo snapshot;
     final String requestId;
     private final int chunkBytes;
     private final Function<SnapshotChunkProto, InstallSnapshotRequestProto> envelope;
-    private final List<Open> files = new ArrayList<>();
+    private final Path links;
+    private final PastCache pastCache;
+    private final List<Linked> files = new ArrayList<>();
     private long totalBytes;
 
     /**
-     * Opens the files of a snapshot.
+     * Links the files of a snapshot.
      *
      * @param directory the directory with all snapshots; file names in the messages are relative to it
      * @param envelope wraps a chunk into a request, see {@link #envelope}
@@ -64,19 +72,33 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
         this.requestId = requestId;
         this.chunkBytes = chunkBytes;
         this.envelope = envelope;
-        PastCache pastCache = new PastCache(directory);
-        for (FileInfo file : snapshot.getFiles()) {
-            Path name = Path.of(RaftStorageDirectory.STATE_MACHINE_DIR_NAME)
-                    .resolve(directory.toAbsolutePath().relativize(file.getPath()));
-            try {
-                long bytes = Files.size(file.getPath());
-                files.add(new Open(name.toString(), pastCache.open(file.getPath()), bytes));
-                totalBytes += bytes;
-            } catch (IOException e) {
-                close();
-                throw e;
+        this.pastCache = new PastCache(directory);
+        this.links = directory.resolveSibling(LINKS).resolve(requestId);
+        try {
+            for (FileInfo file : snapshot.getFiles()) {
+                add(file.getPath(), directory.toAbsolutePath().relativize(file.getPath()));
             }
+        } catch (IOException | RuntimeException e) {
+            close();
+            throw e;
         }
+    }
+
+    private void add(Path file, Path relative) throws IOException {
+        Path link = links.resolve(relative);
+        Path parent = Objects.requireNonNull(link.getParent());
+        if (!Files.isDirectory(parent)) {
+            Files.createDirectories(parent);
+        }
+        long bytes = Files.size(Snapshot.link(file, link));
+        Path name = Path.of(RaftStorageDirectory.STATE_MACHINE_DIR_NAME).resolve(relative);
+        files.add(new Linked(name.toString(), link, bytes));
+        totalBytes += bytes;
+    }
+
+    /** Returns the links to the files, in the snapshot's order. Each has the name of its file. */
+    List<Path> links() {
+        return files.stream().map(Linked::link).toList();
     }
 
     /** Has the follower check the leader's term, and say whether it needs the snapshot. */
@@ -109,14 +131,14 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
 
     /** Returns a view of {@code buffer}, filled from a file. Its size and the position must be aligned. Thread-safe. */
     ByteString read(int file, long position, ByteBuffer buffer) throws IOException {
-        return UnsafeByteOperations.unsafeWrap(SnapshotFile.read(files.get(file).channel, position, buffer));
+        try (FileChannel channel = pastCache.open(files.get(file).link)) {
+            return UnsafeByteOperations.unsafeWrap(SnapshotFile.read(channel, position, buffer));
+        }
     }
 
     @Override
     public void close() throws IOException {
-        for (Open file : files) {
-            file.channel.close();
-        }
+        DurableFiles.deleteTree(links);
     }
 
     /** Returns a function that wraps a chunk into a request from {@code leader} to {@code follower}, as Ratis does. */
@@ -156,7 +178,7 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
             if (!hasNext()) {
                 throw new NoSuchElementException("there are only " + request + " chunks");
             }
-            Open from = files.get(file);
+            Linked from = files.get(file);
             int length = (int) Math.min(chunkBytes, from.bytes - position);
             ByteString data;
             try {

@@ -47,6 +47,7 @@ import org.slf4j.LoggerFactory;
  *   received/                         its files while they arrive ({@link SnapshotReceiver})
  *   replaced/                         the old snapshots during an installation
  *   discarded/                        what an installation has made useless, until it is deleted
+ *   sending/REQUEST/                  a snapshot being sent ({@link SnapshotSend})
  *   held/                             snapshots that backups read ({@link HeldSnapshots})
  * </pre>
  *
@@ -148,6 +149,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         DurableFiles.deleteTree(building);
         DurableFiles.deleteTree(incoming);
         DurableFiles.deleteTree(discarded);
+        DurableFiles.deleteTree(group.resolve(SnapshotSend.LINKS));
         held.deleteLeftovers();
         dropped.deleteLeftovers();
         for (Path directory : subdirectories(group)) {

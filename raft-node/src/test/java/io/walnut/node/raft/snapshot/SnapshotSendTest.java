@@ -37,7 +37,7 @@ class SnapshotSendTest {
     private final Map<String, byte[]> written = new TreeMap<>();
 
     private SnapshotSend send(int... lengths) throws IOException {
-        Path snapshot = Files.createDirectories(directory.resolve("2-7"));
+        Path snapshot = Files.createDirectories(directory.resolve("snapshots/2-7"));
         List<FileInfo> files = new ArrayList<>();
         Random random = new Random(7);
         for (int length : lengths) {
@@ -60,7 +60,7 @@ class SnapshotSendTest {
         };
         return new SnapshotSend(
                 info,
-                directory,
+                directory.resolve("snapshots"),
                 "request",
                 CHUNK,
                 chunk -> InstallSnapshotRequestProto.newBuilder()
@@ -105,12 +105,28 @@ class SnapshotSendTest {
     @Test
     @EnabledOnOs(OS.LINUX)
     @Tag("full")
+    void noFileStaysOpenBetweenChunks() throws IOException {
+        try (SnapshotSend send = send(3 * CHUNK, CHUNK)) {
+            assertThat(send.iterator().next().getSnapshotChunk().getDone()).isFalse();
+            assertThat(openOrMapped()).doesNotContain(directory.toString());
+        }
+    }
+
+    @Test
     void nothingKeepsTheSpaceOfTheFilesAfterwards() throws IOException {
         try (SnapshotSend send = send(3 * CHUNK)) {
             assertThat(chunks(send)).hasSize(3);
-            assertThat(openOrMapped()).contains(directory.toString());
+            assertThat(directory.resolve(SnapshotSend.LINKS)).isNotEmptyDirectory();
         }
-        assertThat(openOrMapped()).doesNotContain(directory.toString());
+        assertThat(directory.resolve(SnapshotSend.LINKS)).isEmptyDirectory();
+    }
+
+    @Test
+    void aStartDeletesTheLinksOfAnInterruptedTransfer() throws IOException {
+        Path link = send(CHUNK).links().getFirst();
+        assertThat(link).exists();
+        new SnapshotStore(directory).open();
+        assertThat(link).doesNotExist();
     }
 
     static String openOrMapped() throws IOException {
@@ -130,7 +146,7 @@ class SnapshotSendTest {
     @Test
     void theFilesMayBeDeletedWhenItHasBegun() throws IOException {
         SnapshotSend send = send(CHUNK, CHUNK);
-        DurableFiles.deleteTree(directory.resolve("2-7"));
+        DurableFiles.deleteTree(directory.resolve("snapshots/2-7"));
         assertThat(chunks(send).getLast().getFileChunks(0).getData().toByteArray())
                 .isEqualTo(written.get("sm/2-7/file1"));
     }
