@@ -247,6 +247,7 @@ public final class Node implements AutoCloseable {
                 // Twice the limit of the batcher. The rest is for commands that create or change logs, which are small.
                 .withMaxPendingBytes(2 * config.limits().inFlightBytes())
                 .withSegmentBytes(config.segmentBytes())
+                .withOpenSegments(config.openSegments())
                 .withSnapshots(new RaftOptions.Snapshots(
                         config.snapshot().everyBytes(), config.snapshot().every()));
     }

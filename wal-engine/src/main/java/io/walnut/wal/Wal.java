@@ -262,7 +262,7 @@ public final class Wal implements AutoCloseable {
 
     /**
      * Rolls, and links every segment into an existing directory. The links are durable on return. If this fails, they are
-     * removed.
+     * removed. Appends, reads and changes go on while the links are made; the checkpoint is the log as it was at the roll.
      */
     public Checkpoint checkpoint(Path targetDirectory) throws WalException {
         return engine.transfers.checkpoint(targetDirectory);
@@ -355,6 +355,11 @@ public final class Wal implements AutoCloseable {
     /** Figures since the log was opened. */
     public WalStats stats() {
         return engine.stats();
+    }
+
+    /** Returns how many sealed segments are open; see {@link WalOptions#openSegments}. */
+    public int openSegments() {
+        return engine.state.openSegments.count();
     }
 
     /**

@@ -37,6 +37,8 @@ import java.util.function.Supplier;
  * @param salts creates the salt of a segment, which differs from one segment to the next, so that an old frame is not taken for a
  *     new one
  * @param nanoClock time for ages and statistics, like {@link System#nanoTime()}
+ * @param openSegments sealed segments that are kept open, each with one file descriptor and at most one memory mapping. Others are
+ *     opened when they are read. The number is exceeded only while more segments than that are being read at once
  */
 public record WalOptions(
         long segmentBytes,
@@ -57,7 +59,11 @@ public record WalOptions(
         WalObserver observer,
         Supplier<UUID> identity,
         IntSupplier salts,
-        LongSupplier nanoClock) {
+        LongSupplier nanoClock,
+        int openSegments) {
+    /** The default of {@link #openSegments}. */
+    public static final int DEFAULT_OPEN_SEGMENTS = 512;
+
     private static final int BLOCK = 4096;
     private static final long MAX_SEGMENT_BYTES = 1L << 30;
     private static final int MAX_BATCH_BYTES = FrameFormat.MAX_RECORDS_BYTES;
@@ -68,7 +74,12 @@ public record WalOptions(
         /** Header, footer and offset table of each segment. */
         TABLES,
         /** Every frame. */
-        FULL
+        FULL,
+        /**
+         * Header and footer of each segment, small offset tables, and the tables of the last million LSNs. Damage in another table is
+         * found by a read or a scrub. With a {@link RecoveryPolicy} that may repair damage, this is the same as {@link #TABLES}.
+         */
+        RECENT_TABLES
     }
 
     public WalOptions {
@@ -110,6 +121,51 @@ public record WalOptions(
                 writesInFlight >= 1 && writesInFlight <= 64,
                 "writesInFlight must lie between 1 and 64, not " + writesInFlight);
         check(firstLsn >= 0, "firstLsn must not be negative: " + firstLsn);
+        check(openSegments >= 1, "openSegments must be at least 1, not " + openSegments);
+    }
+
+    /** Creates options with the default of {@link #openSegments}. */
+    public WalOptions(
+            long segmentBytes,
+            Duration segmentAge,
+            Durability durability,
+            long maxBytesInFlight,
+            int maxBatchBytes,
+            long firstLsn,
+            int spareSegments,
+            int writesInFlight,
+            boolean pastPageCache,
+            Compression compression,
+            Backend backend,
+            Verification verification,
+            RecoveryPolicy recovery,
+            Scrubbing scrubbing,
+            BackgroundWork backgroundWork,
+            WalObserver observer,
+            Supplier<UUID> identity,
+            IntSupplier salts,
+            LongSupplier nanoClock) {
+        this(
+                segmentBytes,
+                segmentAge,
+                durability,
+                maxBytesInFlight,
+                maxBatchBytes,
+                firstLsn,
+                spareSegments,
+                writesInFlight,
+                pastPageCache,
+                compression,
+                backend,
+                verification,
+                recovery,
+                scrubbing,
+                backgroundWork,
+                observer,
+                identity,
+                salts,
+                nanoClock,
+                DEFAULT_OPEN_SEGMENTS);
     }
 
     private static void check(boolean holds, String message) {
@@ -132,7 +188,7 @@ public record WalOptions(
                 true,
                 Compression.none(),
                 Backend.AUTO,
-                Verification.TABLES,
+                Verification.RECENT_TABLES,
                 RecoveryPolicy.defaults(),
                 Scrubbing.off(),
                 BackgroundWork.THREADS,
@@ -177,6 +233,10 @@ public record WalOptions(
 
     public WalOptions withSpareSegments(int files) {
         return with(draft -> draft.spareSegments = files);
+    }
+
+    public WalOptions withOpenSegments(int segments) {
+        return with(draft -> draft.openSegments = segments);
     }
 
     public WalOptions withWritesInFlight(int writes) {
@@ -254,6 +314,7 @@ public record WalOptions(
         private Supplier<UUID> identity;
         private IntSupplier salts;
         private LongSupplier nanoClock;
+        private int openSegments;
 
         Draft(WalOptions from) {
             segmentBytes = from.segmentBytes;
@@ -275,6 +336,7 @@ public record WalOptions(
             identity = from.identity;
             salts = from.salts;
             nanoClock = from.nanoClock;
+            openSegments = from.openSegments;
         }
 
         WalOptions finish() {
@@ -297,7 +359,8 @@ public record WalOptions(
                     observer,
                     identity,
                     salts,
-                    nanoClock);
+                    nanoClock,
+                    openSegments);
         }
     }
 }

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param clusterId name of the cluster, the same on all nodes
  * @param peers the first members, or those at which a new node finds its cluster
  * @param segmentBytes size of a segment file of the WAL
+ * @param openSegments sealed segments that the WAL keeps open
  * @param electionTimeout shortest time without a leader after which a node stands for election
  */
 public record NodeConfig(
@@ -31,6 +32,7 @@ public record NodeConfig(
         Ports ports,
         ConsoleConfig console,
         long segmentBytes,
+        int openSegments,
         Limits limits,
         Append append,
         Snapshot snapshot,
@@ -124,6 +126,7 @@ public record NodeConfig(
                         get(values, Settings.HTTP_PORT)),
                 ConsoleConfig.of(values),
                 get(values, Settings.SEGMENT_SIZE),
+                get(values, Settings.OPEN_SEGMENTS),
                 new Limits(
                         Math.toIntExact(get(values, Settings.RECORD_SIZE)),
                         Math.toIntExact(get(values, Settings.BATCH_SIZE)),

@@ -61,6 +61,11 @@ final class Settings {
             "further host names, separated by commas, by which browsers may reach the console without TLS");
     static final Setting<Long> SEGMENT_SIZE =
             new Setting<>("wal.segment-size", "64MiB", bytes(16 * MIB, GIB), "size of a segment file");
+    static final Setting<Integer> OPEN_SEGMENTS = new Setting<>(
+            "wal.open-segments",
+            "512",
+            integer(1, 1_000_000),
+            "sealed segment files that are kept open and mapped; others are opened when they are read");
     static final Setting<Long> RECORD_SIZE = new Setting<>(
             "limits.record-size", "1MiB", bytes(KIB, 16 * MIB), "largest record, including its key and headers");
     static final Setting<Long> BATCH_SIZE =
@@ -189,6 +194,7 @@ final class Settings {
             CONSOLE,
             HTTP_HOSTS,
             SEGMENT_SIZE,
+            OPEN_SEGMENTS,
             RECORD_SIZE,
             BATCH_SIZE,
             ENTRY_SIZE,

@@ -125,6 +125,7 @@ public enum Metric {
     WALNUT_WAL_DURABLE_LSN(WAL, GAUGE, "End of the durable LSNs."),
     WALNUT_WAL_END_LSN(WAL, GAUGE, "Next LSN."),
     WALNUT_WAL_SEGMENTS(WAL, GAUGE, "Segment files."),
+    WALNUT_WAL_OPEN_SEGMENTS(WAL, GAUGE, "Sealed segments that are open, each with one file descriptor."),
     WALNUT_WAL_SEGMENTS_BEGUN_TOTAL(WAL, COUNTER, "New segments."),
     WALNUT_WAL_DISK_BYTES(WAL, GAUGE, "Bytes of all segments."),
     WALNUT_WAL_ACTIVE_SEGMENT_BYTES(WAL, GAUGE, "Bytes of the active segment."),

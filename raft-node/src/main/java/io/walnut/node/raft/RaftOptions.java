@@ -27,6 +27,7 @@ import java.util.function.Consumer;
  *     refused as overloaded
  * @param segmentBytes the size of a WAL segment, rounded down to a multiple of 4096; at most 1 GiB, and raised if necessary so
  *     that the largest entry fits
+ * @param openSegments the number of sealed segments that the WAL keeps open
  * @param snapshots when to take snapshots
  * @param walObserver receives the events of the WAL
  * @param peerCalls interceptors for the requests of other members, outermost first
@@ -43,6 +44,7 @@ public record RaftOptions(
         int maxEntryBytes,
         long maxPendingBytes,
         long segmentBytes,
+        int openSegments,
         Snapshots snapshots,
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
@@ -110,6 +112,7 @@ public record RaftOptions(
                         Math.max(segmentBytes, smallest) / SEGMENT_STEP * SEGMENT_STEP,
                         maxBatch,
                         Math.max(RaftKeys.WAL_BYTES_IN_FLIGHT, 2L * (maxBatch + RaftKeys.BATCH_SLACK_BYTES)))
+                .withOpenSegments(openSegments)
                 .withObserver(walObserver)
                 .withPastPageCache(false) // followers and readers need what was just appended
                 .withSpareSegments(0); // a trim must free disk space
@@ -127,6 +130,7 @@ public record RaftOptions(
                 8 * MIB,
                 256L * MIB,
                 64L * MIB,
+                WalOptions.DEFAULT_OPEN_SEGMENTS,
                 new Snapshots(256L * MIB, Duration.ofMinutes(10)),
                 WalObserver.NONE,
                 List.of(),
@@ -166,6 +170,10 @@ public record RaftOptions(
         return with(draft -> draft.segmentBytes = bytes);
     }
 
+    public RaftOptions withOpenSegments(int segments) {
+        return with(draft -> draft.openSegments = segments);
+    }
+
     public RaftOptions withSnapshots(Snapshots newSnapshots) {
         return with(draft -> draft.snapshots = newSnapshots);
     }
@@ -203,6 +211,7 @@ public record RaftOptions(
                 draft.maxEntryBytes,
                 draft.maxPendingBytes,
                 draft.segmentBytes,
+                draft.openSegments,
                 draft.snapshots,
                 draft.walObserver,
                 draft.peerCalls,
@@ -218,6 +227,7 @@ public record RaftOptions(
         private int maxEntryBytes;
         private long maxPendingBytes;
         private long segmentBytes;
+        private int openSegments;
         private Snapshots snapshots;
         private WalObserver walObserver;
         private List<PeerCall.Interceptor> peerCalls;
@@ -231,6 +241,7 @@ public record RaftOptions(
             maxEntryBytes = from.maxEntryBytes;
             maxPendingBytes = from.maxPendingBytes;
             segmentBytes = from.segmentBytes;
+            openSegments = from.openSegments;
             snapshots = from.snapshots;
             walObserver = from.walObserver;
             peerCalls = from.peerCalls;

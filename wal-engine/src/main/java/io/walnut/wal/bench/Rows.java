@@ -38,8 +38,8 @@ final class Rows {
             new ReadRow("A7", "scan, 100 B in frames of 1 (latency of 1,000 records)", 100, 1, 1_000, Against.CHECKSUM),
             new ReadRow("A8", "random reads by LSN, 1 KiB in frames of 1", KIB, 1, 1, Against.NOTHING),
             new ReadRow("A8", "random reads by LSN, 1 KiB in frames of 100", KIB, 100, 1, Against.NOTHING),
-            new OpenRow("A9", "open after a crash, 1 GiB", 1, Verification.TABLES, 5, Against.NOTHING),
-            new OpenRow("A9", "open after a crash, 10 GiB", 10, Verification.TABLES, 3, Against.NOTHING),
+            new OpenRow("A9", "open after a crash, 1 GiB", 1, Verification.RECENT_TABLES, 5, Against.NOTHING),
+            new OpenRow("A9", "open after a crash, 10 GiB", 10, Verification.RECENT_TABLES, 3, Against.NOTHING),
             new OpenRow(
                     "A9", "open after a crash, 1 GiB, every frame verified", 1, Verification.FULL, 3, Against.CHECKSUM),
             new RollRow(

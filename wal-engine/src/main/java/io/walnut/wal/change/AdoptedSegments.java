@@ -3,6 +3,7 @@ package io.walnut.wal.change;
 import io.walnut.wal.files.FileNames;
 import io.walnut.wal.files.SealedSegments;
 import io.walnut.wal.format.InvalidBytesException;
+import io.walnut.wal.format.Manifest;
 import io.walnut.wal.format.NewerVersionException;
 import io.walnut.wal.format.SegmentHeader;
 import io.walnut.wal.format.SegmentTrailer;
@@ -13,23 +14,23 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Opens, verifies and syncs segments from elsewhere, before anything of the log is deleted. */
+/** Verifies and syncs segments from elsewhere, before anything of the log is deleted. */
 final class AdoptedSegments {
     private AdoptedSegments() {}
 
-    /** Opens a file that was linked in. Durable on return, except for its final name. */
-    static Segment open(Storage storage, long id, Path path, boolean readFrames)
+    /** Verifies a file that was linked in, and returns its LSNs. Durable on return, except for its final name. */
+    static Manifest.Entry verify(Storage storage, long id, Path path, boolean readFrames)
             throws IOException, InvalidBytesException, NewerVersionException {
         StorageFile file = storage.open(Segment.name(id) + FileNames.ADOPTED, true);
         try {
-            return open(id, path, file, readFrames);
+            return verify(id, path, file, readFrames);
         } catch (IOException | InvalidBytesException | NewerVersionException | RuntimeException e) {
             file.close();
             throw e;
         }
     }
 
-    private static Segment open(long id, Path path, StorageFile file, boolean readFrames)
+    private static Manifest.Entry verify(long id, Path path, StorageFile file, boolean readFrames)
             throws IOException, InvalidBytesException, NewerVersionException {
         long length = file.length();
         SegmentTrailer.Footer footer = SegmentTrailer.check(SealedSegments.trailer(file, length));
@@ -43,16 +44,14 @@ final class AdoptedSegments {
                 SealedSegments.verify(segment);
             }
             file.sync(); // the program that wrote the file may not have synced it
-            file.endDurableWrites(); // many files are open until all have their names
-        } catch (IOException | InvalidBytesException | RuntimeException e) {
+        } finally {
             segment.release();
-            throw e;
         }
-        return segment;
+        return new Manifest.Entry(id, footer.baseLsn(), footer.endLsn(), footer.salt());
     }
 
     /** Checks that the segments follow each other and reach {@code end}, and cuts each where the next one begins. */
-    static void checkAdopted(List<Segment> adopted, long end) throws InvalidBytesException {
+    static void checkAdopted(List<Manifest.Entry> adopted, long end) throws InvalidBytesException {
         if (adopted.isEmpty()
                 || end <= adopted.getFirst().baseLsn()
                 || end > adopted.getLast().endLsn()) {
@@ -68,7 +67,11 @@ final class AdoptedSegments {
                 throw new InvalidBytesException("LSNs " + adopted.get(i - 1).endLsn() + " to "
                         + adopted.get(i).baseLsn() + " are missing");
             }
-            adopted.get(i - 1).cut(adopted.get(i).baseLsn());
+            Manifest.Entry before = adopted.get(i - 1);
+            adopted.set(
+                    i - 1,
+                    new Manifest.Entry(
+                            before.segmentId(), before.baseLsn(), adopted.get(i).baseLsn(), before.salt()));
         }
     }
 }

@@ -37,19 +37,22 @@ public final class SegmentChanges {
     private final Listeners listeners;
     private final Replacement replacement;
     private final ExclusiveChanges changes;
+    private final Checkpoints checkpoints;
 
     public SegmentChanges(
             EngineState state,
             SegmentFiles files,
             Listeners listeners,
             Replacement replacement,
-            ExclusiveChanges changes) {
+            ExclusiveChanges changes,
+            Checkpoints checkpoints) {
         this.state = state;
         this.files = files;
         this.next = files.next();
         this.listeners = listeners;
         this.replacement = replacement;
         this.changes = changes;
+        this.checkpoints = checkpoints;
     }
 
     /** {@link Wal#truncateAfter}. */
@@ -137,7 +140,7 @@ public final class SegmentChanges {
     }
 
     /**
-     * Replaces segments, which the caller has retained, by the compacted one. Durable on return. After a crash, either they are
+     * Replaces segments by the compacted one. Durable on return. After a crash, either they are
      * listed or it is.
      *
      * @return null if they are no longer in the log, side by side and with the same end; nothing was done then
@@ -156,7 +159,7 @@ public final class SegmentChanges {
                 return;
             }
             made[0] = replacement.run(at, end, List.of(compacted)).getFirst();
-            letGo(sources);
+            delete(sources); // not recycled, because a compaction is meant to free space
         });
         return made[0];
     }
@@ -203,7 +206,7 @@ public final class SegmentChanges {
 
     /** Keeps the file of a damaged segment, which has a report and is no longer listed, as evidence. Part of a change. */
     public void setAside(Segment damaged) {
-        damaged.release();
+        retire(damaged);
         String name = Segment.name(damaged.id());
         try {
             state.storage.rename(name, name + FileNames.QUARANTINED);
@@ -252,6 +255,7 @@ public final class SegmentChanges {
         files.replaceManifest(
                 overtaken ? files.manifest(kept, start, end, next.freeId()) : files.manifest(kept, start, end));
         if (!kept.isEmpty()) {
+            checkpoints.preserve(kept.getLast());
             kept.getLast().cut(end);
         }
         files.catchUp();
@@ -266,8 +270,13 @@ public final class SegmentChanges {
         if (overtaken) {
             next.drop();
         }
+        delete(dropped);
+    }
+
+    /** Deletes the files of segments that are no longer listed. */
+    private void delete(List<Segment> dropped) throws IOException {
         for (Segment segment : dropped) {
-            segment.release();
+            retire(segment);
             SmallFiles.deleteUseless(state.storage, Segment.name(segment.id()));
         }
         syncDirectory(!dropped.isEmpty());
@@ -277,13 +286,19 @@ public final class SegmentChanges {
     private void letGo(List<Segment> dropped) throws IOException {
         for (Segment segment : dropped) {
             boolean whole = !segment.isCut();
-            if (segment.release() && whole) {
+            if (retire(segment) && whole) {
                 files.keepOrDelete(segment);
             } else {
                 SmallFiles.deleteUseless(state.storage, Segment.name(segment.id()));
             }
         }
         syncDirectory(!dropped.isEmpty());
+    }
+
+    /** Frees the name of a segment that is no longer listed. Returns false if readers still use the file. */
+    private boolean retire(Segment segment) {
+        checkpoints.preserve(segment);
+        return segment.retire();
     }
 
     private void syncDirectory(boolean changed) throws IOException {

@@ -21,6 +21,7 @@ import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 
 /** Links segment files out of the log (a checkpoint) and into it (an adoption). Called without the mutex. */
@@ -30,18 +31,21 @@ public final class Transfers {
     private final Replacement replacement;
     private final ExclusiveChanges changes;
     private final SegmentChanges segments;
+    private final Checkpoints checkpoints;
 
     public Transfers(
             EngineState state,
             SegmentFiles files,
             Replacement replacement,
             ExclusiveChanges changes,
-            SegmentChanges segments) {
+            SegmentChanges segments,
+            Checkpoints checkpoints) {
         this.state = state;
         this.files = files;
         this.replacement = replacement;
         this.changes = changes;
         this.segments = segments;
+        this.checkpoints = checkpoints;
     }
 
     /**
@@ -60,34 +64,15 @@ public final class Transfers {
     /** {@link Wal#checkpoint}. */
     public Checkpoint checkpoint(Path targetDirectory) throws WalException {
         requireFile(targetDirectory);
-        var linked = new ArrayList<Checkpoint.CheckpointSegment>();
-        long[] ends = new long[2];
-        changes.run("a checkpoint", () -> {
-            segments.sealAndList();
-            try {
-                for (Segment segment : state.segments.all()) {
-                    String name = Segment.name(segment.id());
-                    Path target = targetDirectory.resolve(name);
-                    long bytes = segment.file().length();
-                    state.storage.linkOut(name, target);
-                    linked.add(new Checkpoint.CheckpointSegment(target, segment.baseLsn(), segment.endLsn(), bytes));
-                }
-                state.storage.syncOutside(targetDirectory);
-            } catch (IOException | RuntimeException e) {
-                linked.forEach(link -> takeBack(link.path(), e));
-                throw e;
-            }
-            ends[0] = state.segments.startLsn();
-            ends[1] = state.tail.endLsn();
-        });
-        return new Checkpoint(ends[0], ends[1], linked);
-    }
-
-    private void takeBack(Path link, Exception reason) {
+        var begun = new ArrayList<Checkpoints.Linking>(1);
         try {
-            state.storage.deleteOutside(link);
-        } catch (IOException e) {
-            reason.addSuppressed(e);
+            changes.run("a checkpoint", () -> {
+                segments.sealAndList();
+                begun.add(checkpoints.begin(targetDirectory));
+            });
+            return begun.getFirst().finish();
+        } finally {
+            begun.forEach(checkpoints::forget);
         }
     }
 
@@ -109,7 +94,8 @@ public final class Transfers {
                 }
                 segments.replaceAll(kept, dropped, kept.getFirst().baseLsn(), newEndLsn);
             } catch (UnknownOutcomeException e) {
-                if (Collections.disjoint(state.segments.all(), adopted)) { // otherwise the log releases them
+                if (Collections.disjoint(
+                        new HashSet<>(state.segments.all()), adopted)) { // otherwise the log releases them
                     adopted.forEach(Segment::release);
                 }
                 throw e;
@@ -126,16 +112,20 @@ public final class Transfers {
             List<Path> segmentFiles, long newEndLsn, boolean readFrames, List<String> names, List<Segment> adopted)
             throws IOException {
         try {
+            var entries = new ArrayList<Manifest.Entry>();
             for (Path path : segmentFiles) {
                 long id = files.next().newId();
                 String temporary = Segment.name(id) + FileNames.ADOPTED;
                 state.storage.linkIn(path, temporary);
                 names.add(temporary);
-                adopted.add(AdoptedSegments.open(state.storage, id, path, readFrames));
+                entries.add(AdoptedSegments.verify(state.storage, id, path, readFrames));
             }
-            AdoptedSegments.checkAdopted(adopted, newEndLsn);
-            for (int i = 0; i < adopted.size(); i++) {
-                name(i, names, adopted);
+            AdoptedSegments.checkAdopted(entries, newEndLsn);
+            for (int i = 0; i < entries.size(); i++) {
+                String name = Segment.name(entries.get(i).segmentId());
+                state.storage.rename(names.get(i), name);
+                names.set(i, name);
+                adopted.add(replacement.open(entries.get(i), false));
             }
             state.storage.syncDirectory();
         } catch (InvalidBytesException e) {
@@ -147,18 +137,5 @@ public final class Transfers {
             throw new UnsupportedVersionException(
                     "the segments to adopt are of a newer version: " + e.getMessage() + "; the log is as it was", e);
         }
-    }
-
-    /** Gives a file, which is durable, its final name, and opens it by that. */
-    private void name(int i, List<String> names, List<Segment> adopted) throws IOException {
-        Segment segment = adopted.get(i);
-        String name = Segment.name(segment.id());
-        state.storage.rename(names.get(i), name);
-        names.set(i, name);
-        adopted.set(
-                i,
-                replacement.open(
-                        new Manifest.Entry(segment.id(), segment.baseLsn(), segment.endLsn(), segment.salt())));
-        segment.release();
     }
 }

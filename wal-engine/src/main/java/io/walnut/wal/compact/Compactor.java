@@ -291,25 +291,17 @@ public final class Compactor {
 
         /** Returns the size of the new segment, or -1 if the segments have changed and nothing was done. */
         private long rewrite(List<Survey> group) throws IOException, InterruptedException {
-            var sources = new ArrayList<Segment>();
-            try {
-                for (Survey survey : group) {
-                    if (!survey.segment.retain()) {
-                        return -1;
-                    }
-                    sources.add(survey.segment);
-                }
-                return rewriteRetained(group, sources);
-            } finally {
-                sources.forEach(Segment::release);
-            }
-        }
-
-        private long rewriteRetained(List<Survey> group, List<Segment> sources)
-                throws IOException, InterruptedException {
+            List<Segment> sources = group.stream().map(Survey::segment).toList();
             try (CompactedFile file = begin(group.getFirst().segment.baseLsn())) {
                 for (Survey survey : group) {
-                    sift(survey.segment, survey.endLsn, () -> file.add(sieve));
+                    if (!survey.segment.retain()) { // one at a time, because thousands of small ones may be merged
+                        return -1;
+                    }
+                    try {
+                        sift(survey.segment, survey.endLsn, () -> file.add(sieve));
+                    } finally {
+                        survey.segment.release();
+                    }
                 }
                 Segment made = changes.replaceCompacted(sources, file.seal());
                 if (made == null) {

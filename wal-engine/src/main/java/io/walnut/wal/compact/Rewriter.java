@@ -35,24 +35,44 @@ public final class Rewriter implements SealedFiles {
 
     @Override
     public List<SealedFiles.Part> parts() {
-        List<SealedFiles.Part> parts = new ArrayList<>();
+        // The list is built without the mutex, which appends need, and again if a truncation has cut a segment
+        // meanwhile.
+        while (true) {
+            View view = view();
+            List<SealedFiles.Part> parts = parts(view);
+            if (view().cuts == view.cuts) {
+                return parts;
+            }
+        }
+    }
+
+    /** The log at one moment. */
+    private record View(long startLsn, List<Segment> segments, long durableLsn, int cuts) {}
+
+    private View view() {
         state.mutex.lock();
         try {
-            long next = state.segments.startLsn();
-            for (Segment segment : state.segments.all()) {
-                addHole(next, segment.baseLsn(), parts);
-                if (!segment.sealed()) {
-                    return parts;
-                }
-                next = segment.endLsn();
-                parts.add(new SealedFiles.Part(
-                        new LsnRange(segment.baseLsn(), next), segment.fileBytes(), segment.gone() > 0));
-            }
-            addHole(next, state.tail.durableLsn(), parts);
-            return parts;
+            return new View(
+                    state.segments.startLsn(), state.segments.all(), state.tail.durableLsn(), state.tail.cuts());
         } finally {
             state.mutex.unlock();
         }
+    }
+
+    private static List<SealedFiles.Part> parts(View view) {
+        List<SealedFiles.Part> parts = new ArrayList<>(view.segments.size());
+        long next = view.startLsn;
+        for (Segment segment : view.segments) {
+            addHole(next, segment.baseLsn(), parts);
+            if (!segment.sealed()) {
+                return parts;
+            }
+            next = segment.endLsn();
+            parts.add(new SealedFiles.Part(
+                    new LsnRange(segment.baseLsn(), next), segment.fileBytes(), segment.gone() > 0));
+        }
+        addHole(next, view.durableLsn, parts);
+        return parts;
     }
 
     private static void addHole(long from, long to, List<SealedFiles.Part> parts) {
@@ -78,7 +98,7 @@ public final class Rewriter implements SealedFiles {
                 } finally {
                     segment.release();
                 }
-                if (!state.segments.all().contains(segment)) {
+                if (!state.segments.within(segment.baseLsn(), segment.endLsn()).contains(segment)) {
                     return List.of(); // a storage that opens files by name has failed to read it
                 }
             }

@@ -9,6 +9,7 @@ import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalPoisonedException;
 import io.walnut.wal.WalStats;
+import io.walnut.wal.change.Checkpoints;
 import io.walnut.wal.change.ExclusiveChanges;
 import io.walnut.wal.change.SegmentChanges;
 import io.walnut.wal.change.Transfers;
@@ -62,6 +63,7 @@ public final class Engine {
 
     private final Closeable directoryLock;
     private final SegmentFiles files;
+    private final Checkpoints checkpoints;
     private final Groups groups;
     private final LogThreads threads;
     private final @Nullable ExecutorService background; // null: work is done in the calling thread
@@ -75,7 +77,13 @@ public final class Engine {
         boolean threaded = options.backgroundWork() == BackgroundWork.THREADS;
         this.background = threaded ? Executors.newSingleThreadExecutor(daemon("wal-background")) : null;
         this.state = new EngineState(
-                storage, options, recovered.log(), recovered.startLsn(), recovered.endLsn(), recovered.segments());
+                storage,
+                options,
+                recovered.log(),
+                recovered.startLsn(),
+                recovered.endLsn(),
+                recovered.segments(),
+                recovered.openSegments());
         this.files = new SegmentFiles(state, recovered.nextSegmentId(), background);
         this.groups = new Groups(options);
         this.listeners = new Listeners(state);
@@ -84,8 +92,9 @@ public final class Engine {
         state.attach(writer);
         Replacement replacement = new Replacement(state, files);
         ExclusiveChanges exclusive = new ExclusiveChanges(state, files, writer, listeners);
-        this.changes = new SegmentChanges(state, files, listeners, replacement, exclusive);
-        this.transfers = new Transfers(state, files, replacement, exclusive, changes);
+        this.checkpoints = new Checkpoints(state);
+        this.changes = new SegmentChanges(state, files, listeners, replacement, exclusive, checkpoints);
+        this.transfers = new Transfers(state, files, replacement, exclusive, changes, checkpoints);
         SegmentChanges rolls = changes;
         this.threads =
                 new LogThreads(state, files, groups, rolling, listeners, writer, () -> rolls.rollByAge(rolling::isOld));
@@ -223,7 +232,8 @@ public final class Engine {
         repair.close();
         compactor.close();
         intake.close();
-        state.segments.all().forEach(Segment::release);
+        checkpoints.close();
+        state.segments.all().forEach(Segment::retire);
         try (state.storage;
                 directoryLock) {
             files.next().close();

@@ -45,7 +45,7 @@ public final class Replacement {
                 state.storage.rename(file.name, Segment.name(file.entry.segmentId()));
             }
             for (Finished file : finished) {
-                made.add(open(file.entry));
+                made.add(open(file.entry, true));
             }
             state.storage.syncDirectory();
             all.subList(at, end).clear();
@@ -66,11 +66,17 @@ public final class Replacement {
         return made;
     }
 
-    /** Opens a file under its final name, because some storages open files again by name. */
-    public Segment open(Manifest.Entry entry) throws IOException {
+    /**
+     * Opens a file under its final name, by which it is opened again later.
+     *
+     * @param verifyTable false if the offset table has just been verified
+     */
+    public Segment open(Manifest.Entry entry, boolean verifyTable) throws IOException {
         StorageFile file = state.storage.open(Segment.name(entry.segmentId()), true);
         try {
-            return SealedSegments.sealed(entry, file, SealedSegments.length(file));
+            Segment segment = SealedSegments.sealed(entry, file, SealedSegments.length(file), verifyTable);
+            segment.openOnDemand(state.openSegments);
+            return segment;
         } catch (InvalidBytesException | NewerVersionException e) {
             throw new IOException("what was just written is not good: " + e.getMessage(), e);
         }

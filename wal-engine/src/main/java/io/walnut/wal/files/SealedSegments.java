@@ -3,6 +3,7 @@ package io.walnut.wal.files;
 import io.walnut.wal.BackgroundWork;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.WalOptions;
+import io.walnut.wal.format.Blocks;
 import io.walnut.wal.format.InvalidBytesException;
 import io.walnut.wal.format.Manifest;
 import io.walnut.wal.format.NewerVersionException;
@@ -16,6 +17,7 @@ import io.walnut.wal.recovery.SegmentFinding;
 import io.walnut.wal.recovery.Verdict;
 import io.walnut.wal.segment.FrameIndex;
 import io.walnut.wal.segment.FrameReader;
+import io.walnut.wal.segment.OpenSegments;
 import io.walnut.wal.segment.Segment;
 import io.walnut.wal.segment.TailScan;
 import java.io.IOException;
@@ -28,17 +30,19 @@ import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens the segments that a manifest lists, several at once. Header, table and footer are read and compared. Frames are read only
- * with full verification, one segment per thread.
+ * Opens the segments that a manifest lists, several at once. Header and footer are compared with the manifest. The caller says which
+ * offset tables are verified. Frames are read only with full verification, one segment per thread.
  */
 public final class SealedSegments {
     /** Opening mostly waits for the disk. */
     private static final int OPENERS = 8;
 
     private final Storage storage;
+    private final OpenSegments openSegments;
     private final boolean inline;
 
-    public SealedSegments(Storage storage, WalOptions options) {
+    public SealedSegments(Storage storage, OpenSegments openSegments, WalOptions options) {
+        this.openSegments = openSegments;
         this.storage = storage;
         this.inline = options.backgroundWork() == BackgroundWork.INLINE;
     }
@@ -53,11 +57,15 @@ public final class SealedSegments {
             SegmentFinding finding,
             @Nullable Segment segment) {}
 
-    /** Returns one result per entry, in order. The caller must release open segments. If this fails, none is open. */
-    public List<Opened> open(List<Manifest.Entry> entries) throws IOException {
+    /**
+     * Returns one result per entry, in order. The caller must release the segments. If this fails, none is open.
+     *
+     * @param tablesFromLsn the offset tables of segments that end at or below this LSN need not be verified
+     */
+    public List<Opened> open(List<Manifest.Entry> entries, long tablesFromLsn) throws IOException {
         List<Opened> opened = new ArrayList<>();
         try {
-            Workers.each(inline ? 1 : OPENERS, entries.size(), i -> open(entries.get(i)), opened);
+            Workers.each(inline ? 1 : OPENERS, entries.size(), i -> open(entries.get(i), tablesFromLsn), opened);
             return opened;
         } catch (IOException | RuntimeException | Error e) {
             opened.forEach(SealedSegments::release);
@@ -126,7 +134,7 @@ public final class SealedSegments {
         }
     }
 
-    private Opened open(Manifest.Entry entry) throws IOException {
+    private Opened open(Manifest.Entry entry, long tablesFromLsn) throws IOException {
         long start = System.nanoTime();
         String name = Segment.name(entry.segmentId());
         long length = 0;
@@ -145,7 +153,8 @@ public final class SealedSegments {
             }
             StorageFile file = storage.open(name, true);
             length = length(file);
-            Segment segment = sealed(entry, file, length);
+            Segment segment = sealed(entry, file, length, entry.endLsn() > tablesFromLsn);
+            segment.openOnDemand(openSegments);
             return new Opened(
                     entry,
                     new SegmentFinding(
@@ -180,11 +189,16 @@ public final class SealedSegments {
         }
     }
 
-    /** Takes ownership of {@code file}, which is closed if this fails. */
-    public static Segment sealed(Manifest.Entry entry, StorageFile file, long length)
+    /**
+     * Takes ownership of {@code file}, which is closed if this fails.
+     *
+     * @param verifyTable false to skip a large offset table if the footer agrees with {@code entry}
+     */
+    public static Segment sealed(Manifest.Entry entry, StorageFile file, long length, boolean verifyTable)
             throws IOException, InvalidBytesException, NewerVersionException {
         try {
-            SegmentTrailer.Footer footer = SegmentTrailer.check(trailer(file, length));
+            SegmentTrailer.Footer footer =
+                    verifyTable ? SegmentTrailer.check(trailer(file, length)) : footer(entry, file, length);
             SegmentHeader header = header(file);
             if (header.salt() != entry.salt()
                     || footer.salt() != entry.salt()
@@ -202,9 +216,24 @@ public final class SealedSegments {
         }
     }
 
+    /** Reads the footer. Verifies the table as well if it is small, or if the footer is not exactly what the entry predicts. */
+    private static SegmentTrailer.Footer footer(Manifest.Entry entry, StorageFile file, long length)
+            throws IOException, InvalidBytesException, NewerVersionException {
+        SegmentTrailer.Footer footer =
+                SegmentTrailer.plausible(footerBytes(file, length), length).orElse(null);
+        if (footer != null
+                && length - footer.tablePosition() > Blocks.BYTES
+                && footer.baseLsn() == entry.baseLsn()
+                && footer.endLsn() == entry.endLsn()
+                && footer.salt() == entry.salt()) {
+            return footer;
+        }
+        return SegmentTrailer.check(trailer(file, length));
+    }
+
     private Opened verify(Opened opened, Tally tally) throws IOException {
         tally.checkGoesOn();
-        if (opened.segment == null) {
+        if (opened.segment == null || !opened.segment.retain()) {
             return opened;
         }
         long start = System.nanoTime();
@@ -215,6 +244,8 @@ public final class SealedSegments {
             return damaged(opened.entry, opened.finding.bytes(), start, e);
         } catch (IOException e) {
             throw new IOException(Segment.name(opened.entry.segmentId()) + " cannot be read: " + e.getMessage(), e);
+        } finally {
+            opened.segment.release();
         }
     }
 
@@ -295,15 +326,19 @@ public final class SealedSegments {
 
     /** Reads table and footer. Only their position is checked. */
     public static ByteBuffer trailer(StorageFile file, long length) throws IOException, InvalidBytesException {
+        long table = SegmentTrailer.tablePosition(footerBytes(file, length), length);
+        ByteBuffer trailer =
+                ByteBuffer.allocate(Math.toIntExact(length - table)).order(ByteOrder.LITTLE_ENDIAN);
+        file.read(trailer, table);
+        return trailer.flip();
+    }
+
+    private static ByteBuffer footerBytes(StorageFile file, long length) throws IOException, InvalidBytesException {
         if (length < SegmentHeader.BYTES + SegmentTrailer.FOOTER_BYTES) {
             throw new InvalidBytesException("it has " + length + " bytes, too few for a sealed segment");
         }
         ByteBuffer footer = ByteBuffer.allocate(SegmentTrailer.FOOTER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         file.read(footer, length - SegmentTrailer.FOOTER_BYTES);
-        long table = SegmentTrailer.tablePosition(footer.flip(), length);
-        ByteBuffer trailer =
-                ByteBuffer.allocate(Math.toIntExact(length - table)).order(ByteOrder.LITTLE_ENDIAN);
-        file.read(trailer, table);
-        return trailer.flip();
+        return footer.flip();
     }
 }

@@ -117,12 +117,10 @@ public final class SegmentFiles {
             if (state.life.isClosed()) { // the directory may belong to another log by now
                 return;
             }
-            full = state.segments.all().stream()
+            full = state.segments.unsealed().stream()
                     // A segment that the next group makes durable first is left to it: only that group may see a
                     // failure.
-                    .filter(segment -> segment != state.tail.active()
-                            && !segment.sealed()
-                            && segment.endLsn() <= state.tail.durableLsn())
+                    .filter(segment -> segment != state.tail.active() && segment.endLsn() <= state.tail.durableLsn())
                     .toList();
         } finally {
             state.mutex.unlock();
@@ -133,14 +131,19 @@ public final class SegmentFiles {
             for (Segment segment : full) {
                 segment.seal();
             }
-            Manifest manifest;
+            List<Segment> all;
+            long end;
+            long nextFileId;
             state.mutex.lock();
             try {
-                manifest = manifest(state.segments.all(), state.segments.startLsn(), state.tail.writtenLsn());
+                all = state.segments.all();
+                end = state.tail.writtenLsn();
+                nextFileId = next.fileId();
             } finally {
                 state.mutex.unlock();
             }
-            replaceManifest(manifest);
+            // Without the mutex, because it takes time for each segment. Only changes could interfere, and they wait.
+            replaceManifest(manifest(all, state.segments.startLsn(), end, nextFileId));
         } catch (UnknownOutcomeException | RuntimeException | OutOfMemoryError e) {
             error = new WalPoisonedException(
                     "sealing segments in " + state.storage.describe() + " failed: " + e

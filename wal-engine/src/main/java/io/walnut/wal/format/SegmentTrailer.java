@@ -2,6 +2,7 @@ package io.walnut.wal.format;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Optional;
 
 /**
  * The trailer of a sealed segment: the offset table and the footer at the end of the file. Little endian:
@@ -86,7 +87,23 @@ public record SegmentTrailer(
         return footer.duplicate().order(ByteOrder.LITTLE_ENDIAN).getInt(AT_GONE);
     }
 
-    /** The fields of a footer. Table and footer have been verified, but the rows of the table have not been decoded. */
+    /**
+     * Returns the fields of a footer without verifying its checksum, which would require the table. Empty unless the footer has this
+     * version and its fields fit each other and the length of the file.
+     */
+    public static Optional<Footer> plausible(ByteBuffer footer, long fileLength) throws InvalidBytesException {
+        long _ = tablePosition(footer, fileLength);
+        ByteBuffer bytes = footer.duplicate().order(ByteOrder.LITTLE_ENDIAN);
+        Footer fields = fields(bytes);
+        return bytes.getInt(AT_VERSION) == VERSION
+                        && bytes.getLong(AT_LENGTH) == fileLength
+                        && fields.gone >= 0
+                        && fields.gone <= fields.endLsn - fields.baseLsn
+                ? Optional.of(fields)
+                : Optional.empty();
+    }
+
+    /** The fields of a footer. */
     public record Footer(long baseLsn, long endLsn, int salt, long tablePosition, int frames, int gone) {}
 
     /** Verifies a whole trailer and returns the fields of its footer. */
@@ -108,12 +125,16 @@ public record SegmentTrailer(
             throw new InvalidBytesException(
                     "segment footer: " + footer.getInt(AT_FRAMES) + " frames, table has " + frames);
         }
+        return fields(footer);
+    }
+
+    private static Footer fields(ByteBuffer footer) {
         return new Footer(
                 footer.getLong(AT_BASE),
                 footer.getLong(AT_END),
                 footer.getInt(AT_SALT),
                 footer.getLong(AT_TABLE),
-                frames,
+                footer.getInt(AT_FRAMES),
                 footer.getInt(AT_GONE));
     }
 

@@ -183,7 +183,7 @@ public final class FileChannelStorage implements Storage {
 
     private static void linkOrCopy(Path source, Path target) throws IOException {
         try {
-            Files.createLink(target, source.toRealPath()); // if source is a symbolic link, link to the file itself
+            Files.createLink(target, Files.isSymbolicLink(source) ? source.toRealPath() : source);
         } catch (FileAlreadyExistsException e) {
             throw e;
         } catch (UnsupportedOperationException | FileSystemException e) {

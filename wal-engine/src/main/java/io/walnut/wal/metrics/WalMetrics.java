@@ -72,6 +72,7 @@ public final class WalMetrics implements WalObserver {
         counter(wal, "appended_batches", WalStats::batchesAppended);
         counter(wal, "segments_begun", WalStats::rolls);
         gauge(wal, "segments", WalStats::segments);
+        gauge(wal, "open_segments", _ -> wal.openSegments());
         gauge(wal, "disk_bytes", WalStats::bytesOnDisk);
         gauge(wal, "active_segment_bytes", WalStats::activeSegmentBytes);
         gauge(wal, "waiting_bytes", WalStats::bytesInFlight);

@@ -25,7 +25,6 @@ public final class FrameCheck {
     private static final int CHUNK_BYTES = 256 << 10; // small, because an append waits for the disk meanwhile
 
     private final Segment segment;
-    private final StorageFile file;
     private final Consumer<ScrubFinding> found;
     private final IntConsumer pace;
     private ByteBuffer chunk = PastCache.buffer(CHUNK_BYTES);
@@ -40,7 +39,6 @@ public final class FrameCheck {
      */
     public FrameCheck(Segment segment, Consumer<ScrubFinding> found, IntConsumer pace) {
         this.segment = segment;
-        this.file = segment.file();
         this.found = found;
         this.pace = pace;
     }
@@ -77,6 +75,7 @@ public final class FrameCheck {
     }
 
     private SegmentTrailer trailer() throws IOException, InvalidBytesException, NewerVersionException {
+        StorageFile file = segment.fileToRead();
         ByteBuffer bytes = SealedSegments.trailer(file, file.length());
         pace.accept(bytes.limit() + SegmentHeader.BYTES);
         SegmentHeader header = SealedSegments.header(file);
@@ -112,7 +111,7 @@ public final class FrameCheck {
         }
         chunkTo = chunkFrom; // nothing is valid if the read fails
         chunk.clear().limit(bytes);
-        int read = file.readPastCache(chunk, from);
+        int read = segment.fileToRead().readPastCache(chunk, from);
         chunk.clear().order(ByteOrder.LITTLE_ENDIAN);
         pace.accept(read);
         chunkFrom = from;

@@ -25,6 +25,7 @@ import io.walnut.wal.recovery.RecoveryPolicy;
 import io.walnut.wal.recovery.RecoveryReport;
 import io.walnut.wal.recovery.SegmentFinding;
 import io.walnut.wal.recovery.Verdict;
+import io.walnut.wal.segment.OpenSegments;
 import io.walnut.wal.segment.Segment;
 import io.walnut.wal.segment.TailScan;
 import java.io.IOException;
@@ -32,6 +33,7 @@ import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -46,7 +48,11 @@ public final class Recovery {
     /** Files of the tail are read by one thread each. There are rarely more than two. */
     private static final int TAIL_READERS = 2;
 
+    /** {@link WalOptions.Verification#RECENT_TABLES} covers so many LSNs. Their tables have at most 8 MiB. */
+    private static final long RECENT_LSNS = 1 << 20;
+
     private final Storage storage;
+    private final OpenSegments openSegments;
     private final WalOptions options;
     private final RecoveryPolicy policy;
     private final SealedSegments sealed;
@@ -61,7 +67,8 @@ public final class Recovery {
         this.storage = storage;
         this.options = options;
         this.policy = options.recovery();
-        this.sealed = new SealedSegments(storage, options);
+        this.openSegments = new OpenSegments(storage, options.openSegments());
+        this.sealed = new SealedSegments(storage, openSegments, options);
         this.inline = options.backgroundWork() == BackgroundWork.INLINE;
     }
 
@@ -77,6 +84,7 @@ public final class Recovery {
             long endLsn,
             long nextSegmentId,
             List<Segment> segments,
+            OpenSegments openSegments,
             RecoveryReport report,
             Arena mappings) {}
 
@@ -99,6 +107,7 @@ public final class Recovery {
             long endLsn = policy.endLsn().orElse(foundLsn);
             drop(endLsn);
             mending.run(parts, useless, endLsn);
+            mending.segments().forEach(segment -> segment.openOnDemand(openSegments));
             List<Hole> holes = holes(mending.segments(), manifest.startLsn(), endLsn);
             return new Recovered(
                     manifest.log(),
@@ -106,17 +115,18 @@ public final class Recovery {
                     endLsn,
                     mending.nextId(),
                     mending.segments(),
+                    openSegments,
                     report(clean.isPresent(), manifest, endLsn, holes),
                     arena);
         } catch (IOException | RuntimeException | Error e) {
             arena.close();
-            mending.segments().forEach(Segment::release);
+            Set<Segment> segments = new HashSet<>(mending.segments());
             for (Part part : parts) {
-                if (part instanceof Part.Sealed(Segment segment)
-                        && !mending.segments().contains(segment)) {
-                    segment.release();
+                if (part instanceof Part.Sealed(Segment segment)) {
+                    segments.add(segment);
                 }
             }
+            segments.forEach(Segment::release);
             throw e;
         }
     }
@@ -257,7 +267,10 @@ public final class Recovery {
     }
 
     private void openListed(Manifest manifest, Arena arena) throws IOException {
-        List<SealedSegments.Opened> listed = sealed.open(manifest.segments());
+        // An open that may repair must find what a read or a scrub has found.
+        boolean recent = options.verification() == WalOptions.Verification.RECENT_TABLES && !mayMendDamage();
+        List<SealedSegments.Opened> listed =
+                sealed.open(manifest.segments(), recent ? manifest.tailLsn() - RECENT_LSNS : -1);
         if (options.verification() == WalOptions.Verification.FULL) {
             listed = sealed.verify(listed, policy.listener());
         }

@@ -12,6 +12,7 @@ import io.walnut.wal.files.FileNames;
 import io.walnut.wal.files.Replacement;
 import io.walnut.wal.files.SegmentFiles;
 import io.walnut.wal.files.SmallFiles;
+import io.walnut.wal.format.InvalidBytesException;
 import io.walnut.wal.format.Manifest;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFullException;
@@ -135,13 +136,13 @@ public final class Repair {
         long start = System.nanoTime();
         long from = segment.baseLsn();
         long to = segment.endLsn();
-        long length = segment.file().length();
+        long length = segment.fileBytes();
         Salvage.Found own;
         try {
-            ByteBuffer bytes = TailScan.load(segment.file(), arena);
+            ByteBuffer bytes = TailScan.load(segment.fileToRead(), arena);
             own = Salvage.find(bytes, segment.salt(), from, to);
-        } catch (IOException e) {
-            LOG.debug("{} cannot be read, all of it must come from a copy", segment.file(), e);
+        } catch (IOException | InvalidBytesException e) {
+            LOG.debug("{} cannot be read, all of it must come from a copy", Segment.name(segment.id()), e);
             own = new Salvage.Found(segment.salt(), List.of());
         }
         List<LsnRange> bad = own.missing(from, to);

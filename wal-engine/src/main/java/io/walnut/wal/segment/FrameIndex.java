@@ -1,49 +1,44 @@
 package io.walnut.wal.segment;
 
 import java.util.Arrays;
+import java.util.stream.IntStream;
 
 /**
- * The LSN and position at which each frame of a segment starts. Immutable; {@link #with} shares the arrays as long as they
- * have room.
+ * The LSN and position at which each frame of a segment starts, in eight bytes per frame. Immutable; {@link #with} shares the
+ * array as long as it has room.
  */
 public final class FrameIndex {
-    public static final FrameIndex EMPTY = new FrameIndex(new long[16], new long[16], 0);
+    public static final FrameIndex EMPTY = new FrameIndex(0, new long[0], 0);
 
     private static final int MAX_INITIAL_FRAMES = 1 << 20;
 
-    private final long[] firstLsns;
-    private final long[] positions;
+    private final long baseLsn; // first LSN of the first frame
+    private final long[] rows; // the first LSN minus baseLsn in the upper half, and the position in the lower half
     private final int count;
 
-    private FrameIndex(long[] firstLsns, long[] positions, int count) {
-        this.firstLsns = firstLsns;
-        this.positions = positions;
+    private FrameIndex(long baseLsn, long[] rows, int count) {
+        this.baseLsn = baseLsn;
+        this.rows = rows;
         this.count = count;
     }
 
     public static FrameIndex of(long[] firstLsns, long[] positions) {
-        return new FrameIndex(firstLsns, positions, firstLsns.length);
+        return EMPTY.with(firstLsns, positions, 0, firstLsns.length);
     }
 
     /**
      * Returns an empty index with room for slightly more than {@code frames}, the number of frames in the previous segment.
      */
     public static FrameIndex likeOneOf(int frames) {
-        int room = Math.max(16, Math.min(frames, MAX_INITIAL_FRAMES) / 8 * 9);
-        return new FrameIndex(new long[room], new long[room], 0);
+        return new FrameIndex(0, new long[Math.min(frames, MAX_INITIAL_FRAMES) / 8 * 9], 0);
     }
 
     /** Returns an index with one more frame. Only the newest index may be extended, and only by one thread. */
     public FrameIndex with(long firstLsn, long position) {
-        long[] lsns = firstLsns;
-        long[] at = positions;
-        if (count == lsns.length || this == EMPTY) {
-            lsns = Arrays.copyOf(lsns, Math.max(16, count * 2));
-            at = Arrays.copyOf(at, Math.max(16, count * 2));
-        }
-        lsns[count] = firstLsn;
-        at[count] = position;
-        return new FrameIndex(lsns, at, count + 1);
+        long first = count == 0 ? firstLsn : baseLsn;
+        long[] grown = withRoomFor(1);
+        grown[count] = row(firstLsn - first, position);
+        return new FrameIndex(first, grown, count + 1);
     }
 
     /**
@@ -51,40 +46,34 @@ public final class FrameIndex {
      * index may be extended, and only by one thread.
      */
     public FrameIndex with(long[] firstLsnsOfFrames, long[] offsets, long base, int frames) {
-        long[] lsns = firstLsns;
-        long[] at = positions;
-        if (count + frames > lsns.length || this == EMPTY) {
-            int capacity = Math.max(16, Math.max(count * 2, count + frames));
-            lsns = Arrays.copyOf(lsns, capacity);
-            at = Arrays.copyOf(at, capacity);
-        }
-        System.arraycopy(firstLsnsOfFrames, 0, lsns, count, frames);
+        long first = count == 0 && frames > 0 ? firstLsnsOfFrames[0] : baseLsn;
+        long[] grown = withRoomFor(frames);
         for (int i = 0; i < frames; i++) {
-            at[count + i] = base + offsets[i];
+            grown[count + i] = row(firstLsnsOfFrames[i] - first, base + offsets[i]);
         }
-        return new FrameIndex(lsns, at, count + frames);
+        return new FrameIndex(first, grown, count + frames);
+    }
+
+    private long[] withRoomFor(int frames) {
+        int needed = count + frames;
+        return needed <= rows.length ? rows : Arrays.copyOf(rows, Math.max(16, Math.max(count * 2, needed)));
+    }
+
+    /** Both numbers fit into an int, as the offset table of the sealed segment requires. */
+    private static long row(long relativeLsn, long position) {
+        return (long) Math.toIntExact(relativeLsn) << Integer.SIZE | Math.toIntExact(position);
     }
 
     /** Returns the frames that start below an LSN. */
     public FrameIndex below(long lsn) {
         int kept = ordinal(lsn - 1) + 1;
-        if (kept == count) {
-            return this;
-        }
-        return new FrameIndex(Arrays.copyOf(firstLsns, kept), Arrays.copyOf(positions, kept), kept);
+        return kept == count ? this : new FrameIndex(baseLsn, Arrays.copyOf(rows, kept), kept);
     }
 
     /** Returns the frames that start at or above an LSN. */
     public FrameIndex from(long lsn) {
         int first = ordinal(lsn - 1) + 1;
-        return of(Arrays.copyOfRange(firstLsns, first, count), Arrays.copyOfRange(positions, first, count));
-    }
-
-    /** Returns whether the frames of {@code other} are the first frames of this index. */
-    public boolean beginsWith(FrameIndex other) {
-        return other.count <= count
-                && Arrays.equals(firstLsns, 0, other.count, other.firstLsns, 0, other.count)
-                && Arrays.equals(positions, 0, other.count, other.positions, 0, other.count);
+        return of(Arrays.copyOfRange(firstLsns(), first, count), Arrays.copyOfRange(positions(), first, count));
     }
 
     public int count() {
@@ -93,23 +82,27 @@ public final class FrameIndex {
 
     /** Returns the ordinal of the last frame that starts at or below {@code lsn}, or -1. */
     public int ordinal(long lsn) {
-        int found = Arrays.binarySearch(firstLsns, 0, count, lsn);
+        if (lsn < baseLsn) {
+            return -1;
+        }
+        int found =
+                Arrays.binarySearch(rows, 0, count, row(Math.min(lsn - baseLsn, Integer.MAX_VALUE), Integer.MAX_VALUE));
         return found >= 0 ? found : -found - 2;
     }
 
     public long firstLsn(int ordinal) {
-        return firstLsns[ordinal];
+        return baseLsn + (rows[ordinal] >>> Integer.SIZE);
     }
 
     public long position(int ordinal) {
-        return positions[ordinal];
+        return (int) rows[ordinal];
     }
 
     public long[] firstLsns() {
-        return Arrays.copyOf(firstLsns, count);
+        return IntStream.range(0, count).mapToLong(this::firstLsn).toArray();
     }
 
     public long[] positions() {
-        return Arrays.copyOf(positions, count);
+        return IntStream.range(0, count).mapToLong(this::position).toArray();
     }
 }

@@ -28,7 +28,7 @@ public final class FrameReader {
     private byte[] compressed = {};
     private ByteBuffer plain = EMPTY; // decompressed records
     private ByteBuffer plainReadOnly = EMPTY;
-    private @Nullable Segment mapped; // the segment whose mapped file is in bytes
+    private @Nullable ByteBuffer mapped; // the mapped file of which bytes is a view
     private ByteBuffer own = EMPTY;
     private int limit; // end of the frames that can be read from bytes
     private int touched; // the pages of a mapping below this position are known to be readable
@@ -185,12 +185,12 @@ public final class FrameReader {
     }
 
     /** Prepares to read the frame in the mapped file, and returns its position there. */
-    @SuppressWarnings("ReferenceEquality") // the view belongs to this very segment
+    @SuppressWarnings("ReferenceEquality") // the view belongs to this very mapping
     private int borrow(Segment segment, ByteBuffer file, Segment.Place place) {
-        if (mapped != segment) {
+        if (mapped != file) {
             bytes = file.duplicate().order(ByteOrder.LITTLE_ENDIAN);
             bytesReadOnly = file.asReadOnlyBuffer();
-            mapped = segment;
+            mapped = file;
             own = EMPTY;
         }
         limit = (int) segment.endPosition();
@@ -221,7 +221,7 @@ public final class FrameReader {
         if (segment.copyRecent(place.position(), own.array(), wanted)) {
             limit = wanted;
         } else {
-            segment.file().read(own.limit(wanted), place.position());
+            segment.fileToRead().read(own.limit(wanted), place.position());
             limit = own.position();
             own.clear();
         }
@@ -231,7 +231,7 @@ public final class FrameReader {
     private static int length(Segment segment, Segment.Place place) throws IOException, InvalidBytesException {
         ByteBuffer header = ByteBuffer.allocate(FrameFormat.HEADER_BYTES + FrameFormat.RAW_LENGTH_BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN);
-        segment.file().read(header, place.position());
+        segment.fileToRead().read(header, place.position());
         int length =
                 header.hasRemaining() ? -1 : FrameFormat.plausibleLength(header, 0, place.end() - place.position());
         if (length < 0) {

@@ -9,22 +9,39 @@ import io.walnut.wal.io.UnknownOutcomeException;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.ByteBuffer;
-import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * A segment of the log. While it is active, one thread writes it; then it is sealed, and mapped if possible. Readers retain a
- * segment while they use it. Its file is closed and unmapped when the log and the last reader have released it.
+ * A segment of the log. While it is active, one thread writes it; then it is sealed. Readers retain a segment while they use it.
+ *
+ * <p>After {@link #openOnDemand}, the file of a sealed segment may be closed whenever no reader has retained it, and the next reader
+ * opens it again by its name. That name stays valid until the log calls {@link #retire}, which opens the file for the remaining
+ * readers. The file is closed and unmapped for good when the log and the last reader have released the segment.
  */
 public final class Segment {
+    private static final Logger LOG = LoggerFactory.getLogger(Segment.class);
     private static final String SUFFIX = ".seg";
+    private static final int ID_DIGITS = 20;
+
+    /**
+     * While segments are being closed to make room for others, a segment is mapped only after so many frames were looked up in it.
+     * Unmapping involves all threads of the JVM, and costs far more than a few reads through the file.
+     */
+    private static final int LOOKUPS_BEFORE_MAPPING = 64;
 
     private final long id;
     private final long baseLsn;
     private final int salt;
-    private final StorageFile file;
     private final AtomicInteger holders = new AtomicInteger(1); // the log itself is the first one
+    private volatile @Nullable StorageFile file; // null while it is closed; changed with the monitor held
+    private volatile @Nullable OpenSegments openSegments; // null if the file stays open
+    private volatile boolean used; // whether it was retained since the last attempt to close it
+    private volatile boolean retired; // set with the monitor held
+    private int lookupsUntilMapping; // not exact, because readers count without a lock
     private volatile FrameIndex index; // empty if the segment is sealed, because the file then has an offset table
     private volatile long endLsn;
     private volatile long endPosition;
@@ -49,7 +66,7 @@ public final class Segment {
     }
 
     /**
-     * Creates a sealed segment whose trailer has been verified. It is mapped when a reader needs it.
+     * Creates a sealed segment from its footer. It is mapped when a reader needs it.
      *
      * @param length length of the file
      */
@@ -66,17 +83,18 @@ public final class Segment {
     private record Mapping(Arena arena, ByteBuffer bytes, OffsetTable table) {}
 
     public static String name(long id) {
-        return String.format(Locale.ROOT, "%020d%s", id, SUFFIX);
+        String digits = Long.toString(id); // String.format would take longer than opening the file
+        return "0".repeat(ID_DIGITS - digits.length()) + digits + SUFFIX;
     }
 
     /** Returns the id in the name of a segment file, or -1 if it is not the name of one. */
     public static long id(String name) {
-        if (name.length() != 20 + SUFFIX.length() || !name.endsWith(SUFFIX)) {
+        if (name.length() != ID_DIGITS + SUFFIX.length() || !name.endsWith(SUFFIX)) {
             return -1;
         }
         try {
-            long id = Long.parseLong(name.substring(0, 20));
-            return name.equals(name(id)) ? id : -1; // parseLong accepts a sign
+            long id = Long.parseLong(name.substring(0, ID_DIGITS));
+            return id >= 0 && name.equals(name(id)) ? id : -1; // parseLong accepts a sign
         } catch (NumberFormatException e) {
             return -1;
         }
@@ -112,8 +130,110 @@ public final class Segment {
         return length;
     }
 
+    /** Returns the file of a segment that is not sealed yet. */
     public StorageFile file() {
-        return file;
+        StorageFile open = file;
+        if (open == null) {
+            throw new IllegalStateException(name(id) + " is closed");
+        }
+        return open;
+    }
+
+    /**
+     * Returns the file, and opens it if necessary. The caller must have retained the segment.
+     *
+     * @throws InvalidBytesException if the file is missing
+     */
+    public StorageFile fileToRead() throws IOException, InvalidBytesException {
+        StorageFile open = file;
+        if (open != null) {
+            return open;
+        }
+        OpenSegments others = Objects.requireNonNull(openSegments);
+        try {
+            open = reopen(others);
+        } catch (IOException e) {
+            if (!retired && !others.exists(id)) {
+                throw new InvalidBytesException("the file is missing");
+            }
+            if (!others.freeDescriptors()) {
+                throw e;
+            }
+            open = reopen(others);
+        }
+        others.closeExcess();
+        return open;
+    }
+
+    private synchronized StorageFile reopen(OpenSegments others) throws IOException {
+        StorageFile open = file;
+        if (open == null) {
+            if (retired) {
+                throw new IOException(name(id) + " has left the log and could not be kept open");
+            }
+            open = others.openFile(id);
+            opened(others);
+            file = open;
+        }
+        return open;
+    }
+
+    private void opened(OpenSegments others) {
+        lookupsUntilMapping = others.isFull() ? LOOKUPS_BEFORE_MAPPING : 0;
+        others.add(this);
+    }
+
+    /** Counts the segment among {@code others} once it is sealed. Its file must have its final name. */
+    public void openOnDemand(OpenSegments others) {
+        if (openSegments == null) {
+            openSegments = others;
+            if (sealed) {
+                opened(others);
+                others.closeExcess();
+            }
+        }
+    }
+
+    /** Closes the file unless a reader has retained the segment, now or since the last call. Returns whether it did. */
+    boolean closeIfIdle() {
+        if (used) {
+            used = false;
+            return false;
+        }
+        return holders.get() == 1 && closeUnlessRetained();
+    }
+
+    private synchronized boolean closeUnlessRetained() {
+        StorageFile open = file;
+        Mapping mapped = mapping;
+        if (retired || open == null) {
+            return false;
+        }
+        // A reader first retains the segment and then reads these fields. So either it is seen below, or it finds them
+        // empty and waits for the monitor.
+        file = null;
+        mapping = null;
+        if (holders.get() > 1) {
+            mapping = mapped;
+            file = open;
+            return false;
+        }
+        close(open, mapped);
+        return true;
+    }
+
+    private void close(@Nullable StorageFile open, @Nullable Mapping mapped) {
+        OpenSegments others = openSegments;
+        if (others != null) {
+            others.remove(this);
+        }
+        try (open) {
+            if (mapped != null) {
+                mapped.arena.close();
+            }
+        } catch (IOException e) {
+            // nothing is lost, because all bytes that belong to the log were synced
+        }
     }
 
     /** Returns the index of the frames; empty if the segment is sealed. */
@@ -195,50 +315,58 @@ public final class Segment {
         long length = table + trailer.remaining();
         // The trailer is durable before the file gets shorter. Recovery can therefore treat a shortened file without a
         // trailer as damaged.
-        file.write(trailer, table);
+        file().write(trailer, table);
         sync();
-        file.setLength(length);
+        file().setLength(length);
         sync();
         becomeSealed(length);
     }
 
     /** Seals a segment whose file already contains its trailer: truncates the file after the trailer and syncs it. */
     public void keepSealed(long lengthWithTrailer) throws IOException {
-        file.setLength(lengthWithTrailer);
+        file().setLength(lengthWithTrailer);
         sync();
         becomeSealed(lengthWithTrailer);
     }
 
     /** Switches from the index in memory to the offset table in the file. */
     private void becomeSealed(long lengthWithTrailer) {
-        file.endDurableWrites();
+        file().endDurableWrites();
         length = lengthWithTrailer;
-        mapping = map();
+        OpenSegments others = openSegments;
+        if (others == null || !others.isFull()) {
+            mapping = map(file());
+        }
         sealed = true;
         index = FrameIndex.EMPTY;
         recent = null;
+        if (others != null) {
+            used = true;
+            opened(others);
+            others.closeExcess();
+        }
     }
 
     private void sync() throws IOException {
         try {
-            file.sync();
+            file().sync();
         } catch (IOException e) {
             throw new UnknownOutcomeException("sync of " + name(id) + " failed: " + e, e);
         }
     }
 
     /** Maps the file. Returns null if that is not possible; readers then use the file. */
-    private @Nullable Mapping map() {
+    private @Nullable Mapping map(StorageFile open) {
         if (unmappable || !Mappings.OF_PROCESS.take()) {
             return null;
         }
         Arena shared = Arena.ofShared();
         try {
-            ByteBuffer bytes = file.map(shared, 0, length).asByteBuffer();
-            return new Mapping(shared, bytes, table(bytes));
+            ByteBuffer bytes = open.map(shared, 0, length).asByteBuffer();
+            return new Mapping(shared, bytes, OffsetTable.mapped(bytes, shape()));
         } catch (IOException | OutOfMemoryError e) {
             shared.close();
-            unmappable = !Mappings.OF_PROCESS.refused(file, e);
+            unmappable = !Mappings.OF_PROCESS.refused(open, e);
             return null;
         } catch (RuntimeException e) {
             shared.close();
@@ -246,55 +374,86 @@ public final class Segment {
         }
     }
 
-    /** Returns the offset table of a sealed segment, in the mapped file or, if that is null, in the file. */
-    private OffsetTable table(@Nullable ByteBuffer mapped) {
+    private OffsetTable.Shape shape() {
         long table = Blocks.roundUp(endPosition);
         long frames = (length - SegmentTrailer.FOOTER_BYTES - table) / SegmentTrailer.ROW_BYTES;
-        return new OffsetTable(file, mapped, table, (int) frames, baseLsn);
+        return new OffsetTable.Shape(table, (int) frames, baseLsn, endLsn);
     }
 
-    /**
-     * Returns the offset table of a sealed segment. The first call maps the file. The caller must have retained the segment.
-     */
-    private OffsetTable table() {
+    /** Returns the offset table of a sealed segment, and maps the file if that is due. The caller must have retained it. */
+    private OffsetTable table() throws IOException, InvalidBytesException {
         Mapping current = mapping;
-        if (current == null && !unmappable) {
+        if (current != null) {
+            return current.table;
+        }
+        StorageFile open = fileToRead();
+        int left = lookupsUntilMapping;
+        if (left > 0) {
+            lookupsUntilMapping = left - 1;
+        } else if (!unmappable) {
             synchronized (this) {
                 if (mapping == null) {
-                    mapping = map();
+                    mapping = map(open);
                 }
                 current = mapping;
             }
         }
-        return current == null ? table(null) : current.table;
+        return current == null ? OffsetTable.unmapped(open, shape()) : current.table;
     }
 
-    /** Keeps the file open and mapped until {@link #release}. Returns false if it has already been closed. */
+    /** Keeps the segment readable until {@link #release}. Returns false if it has been closed for good. */
     public boolean retain() {
         for (int now = holders.get(); now > 0; now = holders.get()) {
             if (holders.compareAndSet(now, now + 1)) {
+                if (!used) {
+                    used = true;
+                }
                 return true;
             }
         }
         return false;
     }
 
-    /** Ends the use of the segment. Returns true if this was the last user; the file is then closed and unmapped. */
-    public boolean release() {
-        boolean last = holders.decrementAndGet() == 0;
-        if (last) {
+    /** Ends the use of the segment by a reader, or by its owner if it has no readers. The last user closes the file. */
+    public void release() {
+        OpenSegments others = openSegments;
+        if (!letGo() && others != null) {
+            others.closeExcess();
+        }
+    }
+
+    /**
+     * Ends the use of the segment by the log, which may then delete or rename the file. Readers that have retained the segment can
+     * still read it.
+     *
+     * @return true if there are no such readers; the file is then closed and unmapped
+     */
+    public synchronized boolean retire() {
+        boolean last = letGo();
+        OpenSegments others = openSegments;
+        if (!last && others != null) {
             try {
-                Mapping mapped = mapping;
-                if (mapped != null) {
-                    mapping = null;
-                    mapped.arena.close();
-                }
-                file.close();
+                StorageFile _ = reopen(others);
             } catch (IOException e) {
-                // nothing is lost, because all bytes that belong to the log were synced
+                LOG.warn("cannot keep {} open for its readers, which will fail: {}", name(id), e.toString());
             }
         }
+        retired = true;
         return last;
+    }
+
+    private boolean letGo() {
+        if (holders.decrementAndGet() != 0) {
+            return false;
+        }
+        synchronized (this) {
+            StorageFile open = file;
+            Mapping mapped = mapping;
+            file = null;
+            mapping = null;
+            close(open, mapped);
+        }
+        return true;
     }
 
     /** Returns the length of the frame that contains a record. The caller must have retained the segment. */
@@ -313,6 +472,9 @@ public final class Segment {
         if (sealed) {
             OffsetTable table = table();
             int ordinal = table.ordinal(lsn);
+            if (ordinal < 0) {
+                throw new InvalidBytesException("the offset table has no frame for LSN " + lsn);
+            }
             place = new Place(table.position(ordinal), table.position(ordinal + 1));
         } else {
             int ordinal = frames.ordinal(lsn);

@@ -11,6 +11,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -99,9 +100,10 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long vou
 
     /** Whether the frames of a trailer are the first of these. */
     public boolean reaches(SegmentTrailer trailer) {
-        FrameIndex sealed = FrameIndex.of(trailer.firstLsns(), trailer.positions());
-        int count = sealed.count();
-        return index.beginsWith(sealed)
+        int count = trailer.firstLsns().length;
+        return count <= index.count()
+                && Arrays.equals(trailer.firstLsns(), 0, count, index.firstLsns(), 0, count)
+                && Arrays.equals(trailer.positions(), 0, count, index.positions(), 0, count)
                 && trailer.endLsn() == (count == index.count() ? endLsn : index.firstLsn(count));
     }
 

@@ -3,6 +3,7 @@ package io.walnut.wal.state;
 import io.walnut.wal.WalStats;
 import io.walnut.wal.recovery.ScrubCoverage;
 import io.walnut.wal.segment.Segment;
+import java.util.List;
 
 /** Figures since the log was opened. Guarded by its mutex. */
 public final class Counters {
@@ -68,12 +69,12 @@ public final class Counters {
 
     /** Called with the mutex. */
     public WalStats stats(EngineState state, Memory memory, ScrubCoverage scrub) {
-        long onDisk = 0;
-        int sealed = 0;
-        for (Segment segment : state.segments.all()) {
-            onDisk += segment.sealed() ? segment.fileBytes() : state.options.segmentBytes();
-            sealed += segment.sealed() ? 1 : 0;
-        }
+        List<Segment> unsealed = state.segments.unsealed();
+        int sealed = state.segments.all().size() - unsealed.size();
+        // Bounded by an LSN, because the background may seal a segment at any moment.
+        long sealedEnd =
+                unsealed.isEmpty() ? Long.MAX_VALUE : unsealed.getFirst().baseLsn();
+        long onDisk = state.segments.bytesBelow(sealedEnd) + unsealed.size() * state.options.segmentBytes();
         return new WalStats(
                 state.segments.startLsn(),
                 state.tail.endLsn(),

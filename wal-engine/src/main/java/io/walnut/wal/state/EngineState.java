@@ -3,6 +3,7 @@ package io.walnut.wal.state;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.io.Storage;
+import io.walnut.wal.segment.OpenSegments;
 import io.walnut.wal.segment.Segment;
 import java.util.List;
 import java.util.UUID;
@@ -65,12 +66,20 @@ public final class EngineState {
     public final Life life;
     public final Tail tail;
     public final SegmentList segments;
+    public final OpenSegments openSegments;
     public final Turns turns = new Turns();
     public final Counters counters = new Counters();
     private Appenders appenders = Appenders.NONE;
 
     public EngineState(
-            Storage storage, WalOptions options, UUID log, long startLsn, long endLsn, List<Segment> segments) {
+            Storage storage,
+            WalOptions options,
+            UUID log,
+            long startLsn,
+            long endLsn,
+            List<Segment> segments,
+            OpenSegments openSegments) {
+        this.openSegments = openSegments;
         this.storage = storage;
         this.options = options;
         this.log = log;

@@ -114,7 +114,7 @@ public final class SegmentFile {
                 long length = file.length();
                 SegmentTrailer.Footer footer = SegmentTrailer.check(SealedSegments.trailer(file, length));
                 return SealedSegments.sealed(
-                        new Manifest.Entry(0, footer.baseLsn(), footer.endLsn(), footer.salt()), file, length);
+                        new Manifest.Entry(0, footer.baseLsn(), footer.endLsn(), footer.salt()), file, length, true);
             } catch (IOException | InvalidBytesException | NewerVersionException | RuntimeException | Error e) {
                 file.close();
                 throw e;

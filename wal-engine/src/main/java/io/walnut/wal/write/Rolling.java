@@ -46,6 +46,7 @@ public final class Rolling {
                 FrameIndex.likeOneOf(before == null ? 0 : before.index().count()),
                 lsn,
                 SegmentHeader.BYTES);
+        begun.openOnDemand(state.openSegments);
         state.tail.begin(begun, SegmentHeader.BYTES, state.options.nanoClock().getAsLong());
         state.segments.add(begun);
         state.counters.rolled();

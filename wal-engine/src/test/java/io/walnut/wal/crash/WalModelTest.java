@@ -114,6 +114,7 @@ class WalModelTest {
                                             ? Durability.os()
                                             : Durability.interval(Duration.ofHours(1), Long.MAX_VALUE))
                     .withVerification(random.nextBoolean() ? Verification.FULL : Verification.TABLES)
+                    .withOpenSegments(seed % 2 == 0 ? 2 : WalOptions.DEFAULT_OPEN_SEGMENTS)
                     .withBackgroundWork(BackgroundWork.INLINE)
                     .withIdentity(() -> new UUID(seed, 2))
                     .withSalts(() -> salt[0] = salt[0] * 31 + 7);

@@ -28,7 +28,13 @@ class SegmentFilesTest {
         refusing.close();
         Recovery.Recovered found = new Recovery(storage, Logs.threads()).run();
         state = new EngineState(
-                storage, Logs.threads(), found.log(), found.startLsn(), found.endLsn(), found.segments());
+                storage,
+                Logs.threads(),
+                found.log(),
+                found.startLsn(),
+                found.endLsn(),
+                found.segments(),
+                found.openSegments());
         files = new SegmentFiles(state, found.nextSegmentId(), refusing);
     }
 
