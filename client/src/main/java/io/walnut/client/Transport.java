@@ -222,7 +222,7 @@ final class Transport implements AutoCloseable {
                 forgetShutDown(endpoint);
                 if (!sent) {
                     // If any node has answered, this is more likely a node that hangs than a wrong port.
-                    return Errors.silentPort(endpoint, alone && !connected);
+                    return Errors.silentPort(endpoint, alone && !hasConnected());
                 }
             }
             if (status.getCode() == Status.Code.UNIMPLEMENTED) {
@@ -246,6 +246,11 @@ final class Transport implements AutoCloseable {
         if (closed) {
             throw new IllegalStateException("this client is closed");
         }
+    }
+
+    /** Returns whether any node has answered. This becomes true in another thread, shortly after the connection is ready. */
+    boolean hasConnected() {
+        return connected;
     }
 
     boolean isClosed() {

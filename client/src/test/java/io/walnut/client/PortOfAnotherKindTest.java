@@ -91,6 +91,10 @@ class PortOfAnotherKindTest {
                 Walnut walnut = connect(clock, "127.0.0.1:" + node.getPort(), DEADLINE)) {
             String silent = "127.0.0.1:" + port.getLocalPort();
             assertThatThrownBy(walnut::status).isInstanceOf(WalnutException.InvalidRequest.class);
+            // Another thread notes the connection, and may first schedule a check of the node's port.
+            Await.until(walnut.cluster.transport()::hasConnected);
+            clock.jump(UNTIL_CHECK);
+            assertThat(clock.hasDelayedTask()).isFalse();
 
             Future<?> status = inBackground(() -> walnut.status(silent));
             awaitCalls(clock, 2);
@@ -121,14 +125,14 @@ class PortOfAnotherKindTest {
         Await.until(() -> clock.sentCalls() > calls);
     }
 
-    /** Lets time pass after the client has begun to connect, and returns the thread that then listens to the port. */
+    /**
+     * Lets time pass after the client has scheduled the check of a port, and returns the thread that then listens to it. No other
+     * delayed task may be pending.
+     */
     private static Thread beginCheck(SimulatedClock clock, Duration time) throws Exception {
-        Await.until(() -> {
-            if (clock.hasDelayedTask(UNTIL_CHECK)) {
-                clock.jump(time);
-            }
-            return clock.waitingThread(CHECK_THREAD).isPresent();
-        });
+        Await.until(clock::hasDelayedTask);
+        clock.jump(time);
+        Await.until(() -> clock.waitingThread(CHECK_THREAD).isPresent());
         return clock.waitingThread(CHECK_THREAD).orElseThrow();
     }
 

@@ -109,9 +109,9 @@ final class SimulatedClock extends ClientClock {
         }
     }
 
-    /** Returns whether a task of {@link #runLater} is due exactly this far in the future. */
-    synchronized boolean hasDelayedTask(Duration time) {
-        return tasks.stream().anyMatch(task -> task.delayed && task.dueNanos == now + time.toNanos());
+    /** Returns whether a task of {@link #runLater} has yet to run. */
+    synchronized boolean hasDelayedTask() {
+        return tasks.stream().anyMatch(task -> task.delayed);
     }
 
     /** Returns how many calls clients have begun to send. */
@@ -184,7 +184,7 @@ final class SimulatedClock extends ClientClock {
     void runLater(long delayMillis, Executor executor, Runnable task) {
         Task later = new Task(task);
         later.delayed = true;
-        add(later, after(TimeUnit.MILLISECONDS.toNanos(delayMillis)));
+        addAfter(later, TimeUnit.MILLISECONDS.toNanos(delayMillis));
     }
 
     @Override
@@ -231,6 +231,11 @@ final class SimulatedClock extends ClientClock {
         now = Math.max(now, tasks.remove().dueNanos);
         beginWork();
         return task;
+    }
+
+    /** Reads the time and adds the task in one step. A {@link #jump} in between would leave the task overdue without running it. */
+    private synchronized void addAfter(Task task, long delayNanos) {
+        add(task, after(delayNanos));
     }
 
     private synchronized void add(Task task, long dueNanos) {
@@ -353,7 +358,7 @@ final class SimulatedClock extends ClientClock {
                     command.run();
                 }
             });
-            add(task, after(unit.toNanos(delay)));
+            addAfter(task, unit.toNanos(delay));
             return task;
         }
 
