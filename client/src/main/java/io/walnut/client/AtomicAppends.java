@@ -83,6 +83,9 @@ final class AtomicAppends {
 
     List<Appended> append(AppendAllRequest request) {
         Stamps stamps = Objects.requireNonNullElseGet(idle.pollFirst(), Stamps::new);
+        if (stamps.producer.isStale()) {
+            stamps.nextEpoch(); // one of its logs may have forgotten it
+        }
         try {
             List<Appended> appended = append(request, stamps, cluster.newDeadline());
             reuse(stamps);

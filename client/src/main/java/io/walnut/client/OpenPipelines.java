@@ -62,7 +62,10 @@ final class OpenPipelines {
             AppendPipeline pipeline = shared.computeIfAbsent(
                     log,
                     name -> open(
-                            name, AppenderOptions.defaults(), AfterFailure.CONTINUE, new PendingBatches(nextShared)));
+                            name,
+                            AppenderOptions.defaults(),
+                            AfterFailure.CONTINUE,
+                            new PendingBatches(nextShared.current())));
             if (pipeline.submit(batch)) {
                 return;
             }

@@ -5,6 +5,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * sequence numbers. Except for {@link #isEmpty}, guarded by the pipeline's lock.
  */
 final class PendingBatches {
+    private static final long STALE_NANOS = TimeUnit.SECONDS.toNanos(Producer.STALE_SECONDS);
+
     private final ArrayDeque<PendingBatch> unsent = new ArrayDeque<>();
     private final ArrayDeque<PendingBatch> inFlight = new ArrayDeque<>();
     private long bytes;
@@ -20,6 +23,9 @@ final class PendingBatches {
     private volatile boolean empty = true;
 
     private long emptySinceNanos = System.nanoTime();
+
+    /** When the last batch was added. */
+    private long addedNanos;
 
     private Producer producer;
     private long nextSequence;
@@ -131,6 +137,14 @@ final class PendingBatches {
     }
 
     void add(PendingBatch batch) {
+        long nowNanos = batch.deadline.clock().nanoTime();
+        if (empty
+                && !named
+                && !unsettled
+                && (nextSequence == 0 ? producer.isStale() : nowNanos - addedNanos >= STALE_NANOS)) {
+            restartInNewEpoch(); // the log may have forgotten this producer, or others with later epochs
+        }
+        addedNanos = nowNanos;
         number(batch);
         bytes += batch.bytes();
         unsent.add(batch);

@@ -11,14 +11,41 @@ import java.util.concurrent.ThreadLocalRandom;
  * The identity under which a log recognises the batches of an appender. Once the log has accepted a batch of one epoch, it
  * refuses every batch of an older epoch of the same id, however late it arrives.
  *
+ * <p>Epochs begin at the current time in seconds. A log that forgets idle producers remembers their highest epoch, and so knows
+ * that the first batch of a higher one cannot be a retry of theirs. Otherwise it would have to refuse that batch, and its outcome
+ * would be unknown if the leader changed at that moment. A wrong clock brings back that refusal, but cannot cause a duplicate.
+ *
  * @param id random, not 0
  * @param epoch an unsigned number
  */
 record Producer(long id, int epoch) {
+    /** The beginning of 2025, in seconds since 1970. */
+    private static final long FIRST_SECOND = 1_735_689_600L;
+
+    /** Leaves room for further epochs below the sign bit. */
+    private static final long LAST_CURRENT_EPOCH = Integer.MAX_VALUE - (1 << 28);
+
+    /** A producer that continues after this time should begin a {@linkplain #current current} epoch. */
+    static final int STALE_SECONDS = 60;
+
     /** Creates a producer that no log knows. */
     static Producer create() {
         long id = ThreadLocalRandom.current().nextLong();
-        return new Producer(id == 0 ? 1 : id, 1);
+        return new Producer(id == 0 ? 1 : id, currentEpoch());
+    }
+
+    private static int currentEpoch() {
+        return (int) Math.max(1, Math.min(LAST_CURRENT_EPOCH, System.currentTimeMillis() / 1000 - FIRST_SECOND));
+    }
+
+    /** Returns this producer in the epoch of the current time, unless its own is higher. */
+    Producer current() {
+        int now = currentEpoch();
+        return Integer.compareUnsigned(now, epoch) > 0 ? new Producer(id, now) : this;
+    }
+
+    boolean isStale() {
+        return currentEpoch() - Integer.toUnsignedLong(epoch) >= STALE_SECONDS;
     }
 
     /** Returns the id of a producer with a name, which is the same in every run of a program. */
@@ -36,7 +63,7 @@ record Producer(long id, int epoch) {
     }
 
     Producer nextEpoch() {
-        return new Producer(id, epoch + 1);
+        return new Producer(id, epoch + 1).current();
     }
 
     /** @param beganAt an end offset that the log had before the first batch of this epoch was sent */
