@@ -197,6 +197,23 @@ groups:
           summary: The time of the logs is in the future, so records do not age.
           description: The leader {{ $labels.member }} cannot set the time of the logs back. Start and upgrade all members, and check their clocks.
           runbook_url: docs/RUNBOOKS.md#walnutalarmfuturetime
+      - alert: WalnutAlarmHeap
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member's heap is nearly full of logs, cursors or producers.
+          description: The state takes over 80 % of its limit on member {{ $labels.member }}. Delete what is no longer used, or raise the heap.
+          runbook_url: docs/RUNBOOKS.md#walnutalarmheap
+      - alert: WalnutHeapFull
+        expr: increase(walnut_state_heap_refused_total[5m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Requests are refused because a member's heap is full.
+          description: The leader {{ $labels.instance }} refuses new logs, cursors, producers or compactions. Delete what is no longer used, or raise the heap.
+          runbook_url: docs/RUNBOOKS.md#walnutheapfull
       - alert: WalnutAlarmLagging
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lagging"}) > 0
         for: 5m

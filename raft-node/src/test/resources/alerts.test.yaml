@@ -205,6 +205,16 @@ tests:
         eval_time: 65m
         exp_samples:
           - {labels: '{alertname="WalnutCorruptionFound", instance="bad-still"}', value: 1}
+  - name: refusals for lack of heap fire while they go on
+    interval: 1m
+    input_series:
+      - {series: 'walnut_state_heap_refused_total{instance="bad"}', values: 0+1x12}
+      - {series: 'walnut_state_heap_refused_total{instance="good"}', values: 0 3x12}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="WalnutHeapFull", instance="bad"}', value: 1}
   - name: each alarm fires once for its member, however many nodes report it
     interval: 1m
     input_series:
@@ -214,6 +224,7 @@ tests:
       - {series: 'walnut_alarm_active{instance="a", alarm="slow-disk", member="bad-slow-disk"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="clock", member="bad-clock"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="future-time", member="bad-future-time"}', values: 1x12}
+      - {series: 'walnut_alarm_active{instance="a", alarm="heap", member="bad-heap"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="lagging", member="bad-lagging"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="unreachable", member="bad-unreachable"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="security", member="bad-security"}', values: 1x12}
@@ -234,6 +245,7 @@ tests:
           - {labels: '{alertname="WalnutAlarmSlowDisk", member="bad-slow-disk"}', value: 1}
           - {labels: '{alertname="WalnutAlarmClock", member="bad-clock"}', value: 1}
           - {labels: '{alertname="WalnutAlarmFutureTime", member="bad-future-time"}', value: 1}
+          - {labels: '{alertname="WalnutAlarmHeap", member="bad-heap"}', value: 1}
           - {labels: '{alertname="WalnutAlarmLagging", member="bad-lagging"}', value: 1}
           - {labels: '{alertname="WalnutAlarmUnreachable", member="bad-unreachable"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSecurity", member="bad-security"}', value: 1}

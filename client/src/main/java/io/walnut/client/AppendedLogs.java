@@ -119,7 +119,8 @@ abstract class AppendedLogs extends ConsumedLogs {
      *
      * @param failure of {@code append} or {@code appendAll} of this client, or of their asynchronous variants
      * @return true if the records were appended, false if they were not and never will be
-     * @throws WalnutException.OutOfSequence if the log no longer knows, because 10,000 other producers have used it since
+     * @throws WalnutException.OutOfSequence if the log no longer knows, because the producer has been idle for too long (a
+     *     day by default), or 10,000 other producers have used the log since
      * @throws IllegalArgumentException if the outcome is unknown, but the failure is that of another call
      */
     public boolean resolve(WalnutException failure) {

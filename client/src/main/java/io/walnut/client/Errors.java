@@ -44,6 +44,7 @@ final class Errors {
         table.put(ErrorCode.ERROR_CODE_UNAUTHENTICATED, refused(WalnutException.Unauthenticated::new));
         table.put(ErrorCode.ERROR_CODE_PERMISSION_DENIED, refused(WalnutException.PermissionDenied::new));
         table.put(ErrorCode.ERROR_CODE_REFUSED, refused(WalnutException.Refused::new));
+        table.put(ErrorCode.ERROR_CODE_HEAP_FULL, refused(WalnutException.HeapFull::new));
         table.put(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH, temporary(WalnutException.ChecksumMismatch::new));
         table.put(ErrorCode.ERROR_CODE_NOT_LEADER, temporary(WalnutException.NotLeader::new));
         table.put(ErrorCode.ERROR_CODE_UNAVAILABLE, temporary(WalnutException.Unavailable::new));

@@ -193,8 +193,8 @@ final class ProducerSession {
                 && (head.sequence > 0
                         || detail.getEndOffset() > pending.stamp(head).getBeganAt())
                 && !pending.isNamed()) {
-            // The log has forgotten this producer, because it was created anew or had too many other producers since.
-            // Or it cannot tell whether it has. No batch can be a duplicate.
+            // The log has forgotten this producer, because it was idle, or the log was created anew or had too many
+            // other producers since. Or it cannot tell whether it has. No batch can be a duplicate.
             pending.sawEnd(detail.getEndOffset());
             failures.add(from.endpoint(), refusal, "");
             restartInNewEpoch();

@@ -373,6 +373,18 @@ public abstract sealed class WalnutException extends RuntimeException {
         }
     }
 
+    /**
+     * Thrown if the call would add a log, a cursor, a producer or other state for which a node has no room in its heap. The client
+     * does not retry it, because an operator must usually delete something or add memory first. Reading and deleting still work.
+     */
+    public static final class HeapFull extends WalnutException {
+        private static final long serialVersionUID = 1L;
+
+        HeapFull(Facts facts) {
+            super(facts);
+        }
+    }
+
     /** Thrown if the write-ahead log of a node has failed. Other nodes may still serve the call. */
     public static final class NodeFailed extends WalnutException {
         private static final long serialVersionUID = 1L;

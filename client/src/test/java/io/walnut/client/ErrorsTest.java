@@ -53,6 +53,7 @@ class ErrorsTest {
         "OUT_OF_SEQUENCE, false, false",
         "FENCED, false, false",
         "STORAGE_FULL, true, false",
+        "HEAP_FULL, false, false",
         "NODE_FAILED, true, false",
         "INTERNAL, false, true",
     })

@@ -11,8 +11,11 @@ import io.walnut.node.raft.RaftStatus;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.rpc.GroupLogs;
+import io.walnut.node.rpc.HeapGuard;
+import io.walnut.wal.logs.HeapUsage;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
 /** The metrics that read the state of a running node. */
@@ -26,10 +29,24 @@ final class NodeGauges {
                 Metric.WALNUT_PAUSED_SECONDS, () -> group.alarms().pauses().millis() / 1e3);
         metrics.gauge(Metric.WALNUT_APPEND_IN_FLIGHT_BYTES, () -> logs.batcher().inFlightBytes());
         metrics.gauge(Metric.WALNUT_LOGS, () -> group.logs().size());
+        heap(metrics, logs.heap());
         raft(metrics, group, figures);
         members(metrics, group, figures);
         alarms(metrics, group);
         storage(metrics, group, figures);
+    }
+
+    private static void heap(NodeMetrics metrics, HeapGuard heap) {
+        metrics.gauge(
+                Metric.WALNUT_STATE_HEAP_LIMIT_BYTES, () -> heap.ownLimit().bytes());
+        metrics.series(Metric.WALNUT_STATE_ITEMS, () -> byKind(heap.usage(), HeapUsage.Amount::count));
+        metrics.series(Metric.WALNUT_STATE_HEAP_BYTES, () -> byKind(heap.usage(), HeapUsage.Amount::bytes));
+    }
+
+    private static List<Sample> byKind(HeapUsage usage, ToLongFunction<HeapUsage.Amount> value) {
+        return Stream.of(HeapUsage.Kind.values())
+                .map(kind -> Sample.of(value.applyAsLong(usage.of(kind)), kind.toString()))
+                .toList();
     }
 
     private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {

@@ -5,9 +5,11 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerNote;
 import io.walnut.node.rpc.GroupLogs;
+import io.walnut.node.rpc.HeapGuard;
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
@@ -50,6 +52,20 @@ final class StorageWatch implements AutoCloseable {
         this.timer = Executors.newSingleThreadScheduledExecutor(
                 Thread.ofPlatform().daemon().name("storage-watch").factory());
         new PeriodicTask("check for full disks", this::decide).schedule(timer, EVERY, EVERY);
+        new PeriodicTask("check for full heaps", this::watchHeaps).schedule(timer, EVERY, EVERY);
+    }
+
+    /** Reports this node's heap, and learns the limits of the followers. */
+    private void watchHeaps() {
+        HeapGuard heap = logs.heap();
+        group.alarms().reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
+        Map<String, Long> limits = new HashMap<>();
+        group.followers().forEach((id, note) -> {
+            if (note.heapLimitBytes() > 0) {
+                limits.put(id, note.heapLimitBytes());
+            }
+        });
+        heap.heard(limits, group.members().stream().map(Member::id).toList());
     }
 
     private void decide() {

@@ -34,6 +34,7 @@ public record NodeConfig(
         long segmentBytes,
         int openSegments,
         Limits limits,
+        Heap heap,
         Append append,
         Snapshot snapshot,
         Duration electionTimeout,
@@ -65,6 +66,14 @@ public record NodeConfig(
      * @param inFlightBytes most bytes accepted and not yet answered
      */
     public record Limits(int recordBytes, int batchBytes, int entryBytes, long inFlightBytes) {}
+
+    /**
+     * What bounds the state of the logs in the heap.
+     *
+     * @param percent the share of the heap that the state may take
+     * @param producerIdleTime the time without appends after which a producer is forgotten
+     */
+    public record Heap(int percent, Duration producerIdleTime) {}
 
     /**
      * How appends are processed.
@@ -132,6 +141,7 @@ public record NodeConfig(
                         Math.toIntExact(get(values, Settings.BATCH_SIZE)),
                         Math.toIntExact(get(values, Settings.ENTRY_SIZE)),
                         get(values, Settings.IN_FLIGHT_SIZE)),
+                new Heap(get(values, Settings.HEAP_PERCENT), get(values, Settings.PRODUCER_IDLE_TIME)),
                 new Append(get(values, Settings.IN_FLIGHT_ENTRIES), get(values, Settings.APPEND_TIMEOUT)),
                 new Snapshot(get(values, Settings.SNAPSHOT_BYTES), get(values, Settings.SNAPSHOT_EVERY)),
                 get(values, Settings.ELECTION_TIMEOUT),

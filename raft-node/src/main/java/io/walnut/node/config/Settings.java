@@ -77,6 +77,16 @@ final class Settings {
             "64MiB",
             bytes(MIB, 4 * GIB),
             "bytes of appends accepted and not yet answered; as many again may wait, more fail with OVERLOADED");
+    static final Setting<Integer> HEAP_PERCENT = new Setting<>(
+            "limits.heap-percent",
+            "60",
+            integer(1, 70),
+            "share of the heap for logs, cursors, producers and other state; more fails with HEAP_FULL");
+    static final Setting<Duration> PRODUCER_IDLE_TIME = new Setting<>(
+            "producers.idle-time",
+            "1d",
+            duration(Duration.ofSeconds(1), Duration.ofDays(3650)),
+            "time without appends after which a log forgets a producer that has no name");
     static final Setting<Integer> IN_FLIGHT_ENTRIES =
             new Setting<>("append.in-flight-entries", "8", integer(1, 256), "Raft entries of appends in flight");
     static final Setting<Duration> APPEND_TIMEOUT = new Setting<>(
@@ -201,6 +211,8 @@ final class Settings {
             IN_FLIGHT_SIZE,
             CONNECTIONS,
             CONNECTION_CALLS,
+            HEAP_PERCENT,
+            PRODUCER_IDLE_TIME,
             IN_FLIGHT_ENTRIES,
             APPEND_TIMEOUT,
             SNAPSHOT_BYTES,

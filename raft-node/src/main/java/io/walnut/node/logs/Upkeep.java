@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Proposes, on the leader, what the settings of the logs require: trims, seals of idle logs, and compactions by key. Every member
- * applies the same commands at the same place of the Raft log. Thread-safe.
+ * Proposes, on the leader, what the settings of the logs require: trims, seals of idle logs, and compactions by key. It also
+ * proposes to forget idle producers. Every member applies the same commands at the same place of the Raft log. Thread-safe.
  */
 public final class Upkeep implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Upkeep.class);
@@ -65,7 +65,8 @@ public final class Upkeep implements AutoCloseable {
             BooleanSupplier leads,
             Function<Command, CompletableFuture<?>> submit,
             InstantSource clock,
-            int entryBytes) {
+            int entryBytes,
+            ProducerExpiry producers) {
         this.pages = pages;
         this.leads = leads;
         this.submit = submit;
@@ -73,6 +74,7 @@ public final class Upkeep implements AutoCloseable {
         this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
         this.bounds = new KeyCompaction.Bounds(Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES));
         repeat(retention, this::expire);
+        repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
     }
 

@@ -39,6 +39,11 @@ public enum Metric {
     WALNUT_RAFT_COMMIT_INDEX(CLUSTER, GAUGE, "Last entry that this node knows to be committed."),
     WALNUT_RAFT_APPLIED_INDEX(CLUSTER, GAUGE, "Last entry that this node has applied."),
     WALNUT_LOGS(CLUSTER, GAUGE, "Named logs."),
+    WALNUT_STATE_ITEMS(
+            CLUSTER, GAUGE, "Logs, cursors, producers, compacted ranges and batches that are in the heap.", "kind"),
+    WALNUT_STATE_HEAP_BYTES(CLUSTER, GAUGE, "Estimate of the heap that these items take.", "kind"),
+    WALNUT_STATE_HEAP_LIMIT_BYTES(CLUSTER, GAUGE, "Heap that these items may take together on this node."),
+    WALNUT_STATE_HEAP_REFUSED_TOTAL(CLUSTER, COUNTER, "Requests and compactions refused with HEAP_FULL."),
     WALNUT_PAUSED_SECONDS(CLUSTER, GAUGE, "Sum of the pauses of a second or more in which the process did not run."),
     WALNUT_MEMBER_INFO(CLUSTER, GAUGE, "1, with the id of this node.", "member"),
     WALNUT_BUILD_INFO(CLUSTER, GAUGE, "1, with the versions of Walnut and Java.", "java", "version"),
@@ -53,6 +58,7 @@ public enum Metric {
     WALNUT_ALARMS_UNREACHABLE(ALARMS, GAUGE, "Members with the alarm unreachable."),
     WALNUT_ALARMS_SECURITY(ALARMS, GAUGE, "Members with the alarm security."),
     WALNUT_ALARMS_FUTURE_TIME(ALARMS, GAUGE, "Members with the alarm future-time."),
+    WALNUT_ALARMS_HEAP(ALARMS, GAUGE, "Members with the alarm heap."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),
     WALNUT_APPEND_SECONDS(APPENDS, SUMMARY, "Time from the arrival of an append to its answer."),

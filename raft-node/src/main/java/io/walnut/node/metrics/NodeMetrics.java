@@ -40,6 +40,7 @@ public final class NodeMetrics {
     public final Counter readRecords = counter(Metric.WALNUT_READ_RECORDS_TOTAL);
     public final Counter quotaDelayed = counter(Metric.WALNUT_QUOTA_DELAYED_TOTAL);
     public final Counter quotaRefused = counter(Metric.WALNUT_QUOTA_REFUSED_TOTAL);
+    public final Counter heapRefused = counter(Metric.WALNUT_STATE_HEAP_REFUSED_TOTAL);
     public final Counter refusals = counter(Metric.WALNUT_ACCESS_REFUSED_TOTAL);
     public final Counter auditDropped = counter(Metric.WALNUT_AUDIT_DROPPED_TOTAL);
     public final Counter leaderChanges = counter(Metric.WALNUT_LEADER_CHANGES_TOTAL);

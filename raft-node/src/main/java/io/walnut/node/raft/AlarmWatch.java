@@ -45,6 +45,9 @@ public final class AlarmWatch {
 
     private volatile @Nullable RaftGroupNode member;
 
+    private volatile long heapLimitBytes;
+    private volatile boolean heapNearlyFull;
+
     private @Nullable AlarmRules rules;
     private long nextLookNanos = System.nanoTime();
     private long nextTransferNanos = nextLookNanos;
@@ -64,6 +67,17 @@ public final class AlarmWatch {
         return pauses;
     }
 
+    /** Sets what this member reports of its heap. It is not read from the index here, which blocks while a snapshot is loaded. */
+    public void reportHeap(long limitBytes, boolean nearlyFull) {
+        heapLimitBytes = limitBytes;
+        heapNearlyFull = nearlyFull;
+    }
+
+    /** Returns 0 until the limit has been reported. */
+    long heapLimitBytes() {
+        return heapLimitBytes;
+    }
+
     Vitals vitals() {
         RaftGroupNode self = member;
         return new Vitals(
@@ -74,9 +88,10 @@ public final class AlarmWatch {
                 board.hash());
     }
 
-    private static int troubles(RaftGroupNode self) {
+    private int troubles(RaftGroupNode self) {
         return (self.storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
                 | (self.hasSecurityWarnings() ? Alarm.Kind.SECURITY.bit() : 0)
+                | (heapNearlyFull ? Alarm.Kind.HEAP.bit() : 0)
                 | (self.slowDisk().isPresent() ? Alarm.Kind.SLOW_DISK.bit() : 0)
                 | (self.lostRanges() > 0 ? Alarm.Kind.LOST_RECORDS.bit() : 0)
                 | (self.damagedPlaces() > 0 ? Alarm.Kind.DAMAGE.bit() : 0);

@@ -171,8 +171,8 @@ final class GroupStart {
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
         interceptors.add(stateMachine.keeper.peerCalls());
         interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
-        interceptors.add(FollowerNote.from(
-                () -> new FollowerNote(room.problem().isPresent(), LogIndex.VERSION, alarms.vitals())));
+        interceptors.add(FollowerNote.from(() -> new FollowerNote(
+                room.problem().isPresent(), LogIndex.VERSION, alarms.heapLimitBytes(), alarms.vitals())));
         interceptors.add(alarms.receiver());
         int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();
         return new WalnutRpc.Setup(

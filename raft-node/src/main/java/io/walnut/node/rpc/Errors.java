@@ -159,6 +159,7 @@ public final class Errors {
             Map.entry(ErrorCode.ERROR_CODE_OUT_OF_SEQUENCE, Status.ABORTED),
             Map.entry(ErrorCode.ERROR_CODE_FENCED, Status.FAILED_PRECONDITION),
             Map.entry(ErrorCode.ERROR_CODE_STORAGE_FULL, Status.RESOURCE_EXHAUSTED),
+            Map.entry(ErrorCode.ERROR_CODE_HEAP_FULL, Status.RESOURCE_EXHAUSTED),
             Map.entry(ErrorCode.ERROR_CODE_NODE_FAILED, Status.UNAVAILABLE),
             Map.entry(ErrorCode.ERROR_CODE_INTERNAL, Status.INTERNAL),
             Map.entry(ErrorCode.ERROR_CODE_OFFSET_MISMATCH, Status.ABORTED),

@@ -6,6 +6,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.logs.AcceptedLossException;
 import io.walnut.node.logs.Page;
 import io.walnut.node.logs.Pages;
+import io.walnut.node.logs.ProducerExpiry;
 import io.walnut.node.logs.Upkeep;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
@@ -22,6 +23,7 @@ import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.CursorState;
+import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
@@ -58,6 +60,8 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     private final LogView view;
     private final Pages pages;
     private final Upkeep upkeep;
+    private final HeapGuard heap;
+    private final ProducerExpiry producers;
     private final NodeConfig config;
     private final String version;
     private final NodeMetrics metrics;
@@ -90,12 +94,16 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
                         config.limits().inFlightBytes()),
                 metrics);
         this.pages = view.pages();
+        this.heap = new HeapGuard(pages::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
+        this.producers = new ProducerExpiry(
+                config.heap().producerIdleTime(), () -> heap.smallestLimit().bytes());
         this.upkeep = new Upkeep(
                 pages,
                 group::isReadyLeader,
                 this::submit,
                 this::expiryTime,
-                config.limits().entryBytes());
+                config.limits().entryBytes(),
+                producers);
     }
 
     /** Returns the client address of the node with that id. */
@@ -109,6 +117,10 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     /** Returns the batcher. */
     public AppendBatcher<?> batcher() {
         return batcher;
+    }
+
+    public HeapGuard heap() {
+        return heap;
     }
 
     // ---- reading
@@ -299,6 +311,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     public CompletableFuture<AppendResponse> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
         try {
             requireRoom();
+            heap.check(batch);
         } catch (RequestException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -336,6 +349,11 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     }
 
     private CompletableFuture<Result> submit(Command command) {
+        try {
+            heap.check(command);
+        } catch (RequestException e) {
+            return CompletableFuture.failedFuture(e);
+        }
         return submit(command, group::submit);
     }
 
@@ -386,6 +404,10 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
 
     /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be taken back. */
     public int neededStateVersion() {
+        HeapUsage usage = heap.usage();
+        if (producers.needsUpgrade() || heap.smallestLimit().isStrainedByBatches(usage)) {
+            return LogIndex.VERSION;
+        }
         return dueRewind().map(Command::stateVersion).orElse(LogIndex.SETTINGS_VERSION);
     }
 

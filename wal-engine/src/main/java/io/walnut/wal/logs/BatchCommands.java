@@ -1,6 +1,5 @@
 package io.walnut.wal.logs;
 
-import java.util.concurrent.atomic.AtomicLong;
 import io.walnut.wal.logs.Command.Append;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.Command.OpenProducer;
@@ -17,6 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -88,7 +88,7 @@ final class BatchCommands {
                 hadBatches = log.hasBatchesInHeap();
                 outcome = log.append(lsn, slot, item, timestampMs);
             }
-            LogState oldest = unpacked.size() > MOST_UNPACKED ? byId.get(unpacked.remove()) : null;
+            LogState oldest = unpacked.size() > MOST_UNPACKED ? byId.forChange(unpacked.remove()) : null;
             if (oldest != null) {
                 oldest.pack();
             }
@@ -168,6 +168,18 @@ final class BatchCommands {
             }
             return new Result.Opened(resolve.epoch(), records);
         });
+    }
+
+    /** The times are stored ones. */
+    Result forgetIdle(List<Long> logIds, long beforeMs, long nowMs) {
+        Result done = new Result.Appends(List.of());
+        for (long logId : logIds) {
+            Result _ = withProducers(logId, (log, producers) -> {
+                producers.forgetIdle(beforeMs, nowMs, log.endOffset());
+                return done;
+            });
+        }
+        return done;
     }
 
     private Result withProducers(long logId, BiFunction<LogState, Producers, Result> action) {

@@ -110,7 +110,7 @@ public sealed interface Command {
 
         /**
          * Returns the value of {@code expectedOffset} that accepts any offset, but refuses an unknown producer if the log has
-         * forgotten one that appended at {@code offset} or later. Needs version 2 of the state.
+         * forgotten one that appended at {@code offset} or later, and may be this one. Needs version 2 of the state.
          */
         public static long producerBeganAt(long offset) {
             return ANY_OFFSET - 1 - Math.min(offset, Long.MAX_VALUE - 1);
@@ -231,6 +231,16 @@ public sealed interface Command {
      */
     record Rewind(long timestampMs) implements Command {}
 
+    /**
+     * Forgets the producers of these logs that have not been used for {@code idleMs}, except those that were opened by name. Which
+     * they are is decided when the command is applied, so appends that came first are respected.
+     */
+    record ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) implements Command {
+        public ForgetProducers {
+            logIds = List.copyOf(logIds);
+        }
+    }
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -245,7 +255,7 @@ public sealed interface Command {
         return switch (this) {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
-            case Rewind _, Retain _ -> 3;
+            case Rewind _, Retain _, ForgetProducers _ -> 3;
         };
     }
 

@@ -52,6 +52,7 @@ import java.util.TreeMap;
  *                          | clean offset i64 | timestamp i64 | expires i64 |
  *  resolve        | 1 | 18 | log id u64 | producer id u64 | epoch u32 | began at i64 |
  *  rewind         | 1 | 19 | timestamp i64 |
+ *  forget         | 1 | 21 | timestamp i64 | idle ms i64 | logs u32 | log id u64 ... |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -124,6 +125,14 @@ final class CommandCodec {
                         .putLong(due.beforeOffset())
                         .putLong(due.cutoffMs())
                         .putLong(due.maxBytes()));
+                yield target.flip();
+            }
+            case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) -> {
+                ByteBuffer target = allocate(21, 8 + 8 + 4 + 8 * logIds.size())
+                        .putLong(timestampMs)
+                        .putLong(idleMs)
+                        .putInt(logIds.size());
+                logIds.forEach(target::putLong);
                 yield target.flip();
             }
             case Compact compact -> compact(compact);

@@ -94,13 +94,7 @@ final class CommandDecoder {
                 Map<Setting, Long> changes = changes(bytes);
                 yield new Configure(first, bytes.string(), logId, create, changes);
             }
-            case 16 -> {
-                var logIds = new ArrayList<Long>();
-                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
-                    logIds.add(bytes.i64());
-                }
-                yield new Expire(first, logIds);
-            }
+            case 16 -> new Expire(first, logIds(bytes));
             case 17 ->
                 new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
             case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
@@ -117,8 +111,24 @@ final class CommandDecoder {
                 }
                 yield new Command.Retain(first, logs);
             }
+            case 21 -> {
+                long idleMs = bytes.i64();
+                if (first < 0 || idleMs < 0) {
+                    throw new MalformedException(
+                            "forget command: timestamp " + first + ", idle time " + idleMs + " ms, expected 0 or more");
+                }
+                yield new Command.ForgetProducers(first, idleMs, logIds(bytes));
+            }
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
+    }
+
+    private static List<Long> logIds(Bytes bytes) throws MalformedException {
+        var logIds = new ArrayList<Long>();
+        for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+            logIds.add(bytes.i64());
+        }
+        return logIds;
     }
 
     private static long producerId(Bytes bytes) throws MalformedException {

@@ -42,7 +42,7 @@ final class CursorCommands {
     }
 
     private @Nullable Result refuse(CursorMove move, Map<Long, Integer> added, long timestampMs) {
-        LogState log = byId.get(move.logId());
+        LogState log = byId.forChange(move.logId());
         boolean adds = log != null
                 && move.offset() != Command.NO_CURSOR
                 && !log.withCursors(cursors -> cursors.all().containsKey(move.cursor()));

@@ -12,7 +12,11 @@ final class Cursors {
     /** Maximum number of cursors of a log. */
     static final int MAX = 1_000;
 
+    /** The heap that a cursor and its entry in the map take, without its name and owner. */
+    private static final int CURSOR_BYTES = 88;
+
     private final TreeMap<String, CursorState> byName = new TreeMap<>();
+    private long heapBytes;
 
     /** Why a cursor was not changed. */
     record Refusal(Reason reason, String message, long expected) {}
@@ -38,11 +42,20 @@ final class Cursors {
     }
 
     void put(String cursor, CursorState state) {
-        byName.put(cursor, state);
+        heapBytes += heapBytes(cursor, state) - heapBytes(cursor, byName.put(cursor, state));
     }
 
     void remove(String cursor) {
-        byName.remove(cursor);
+        heapBytes -= heapBytes(cursor, byName.remove(cursor));
+    }
+
+    /** Returns an estimate of the heap that the cursors take. */
+    long heapBytes() {
+        return heapBytes;
+    }
+
+    private static int heapBytes(String cursor, @Nullable CursorState state) {
+        return state == null ? 0 : CURSOR_BYTES + HeapMeter.stringBytes(cursor) + HeapMeter.stringBytes(state.owner());
     }
 
     /**

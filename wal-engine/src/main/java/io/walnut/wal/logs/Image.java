@@ -42,6 +42,10 @@ import java.util.zip.CheckedOutputStream;
  * {@code batches} are those that are not in files. From version 3 on, the producers of a log are followed by the offset below which
  * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
  * Version 1 also lacks the {@code bytes} of batches, and the extras.
+ *
+ * <p>In version 4, the number of producers is doubled, plus 1 if idle ones were forgotten. In that case they are followed by
+ * {@code forgotten below v | idle below v | idle epoch i32}, even if none is left. An empty window is followed by
+ * {@code seen + 1 v}, and unless that is 0, by {@code seen end offset v}.
  */
 final class Image {
     static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
@@ -57,7 +61,8 @@ final class Image {
     private Image() {}
 
     /** The fields of an image in front of the logs. */
-    record Header(int version, long nextLogId, long lastTimestampMs, Rewinds rewinds, List<IndexFile> files, long filedLsn) {}
+    record Header(
+            int version, long nextLogId, long lastTimestampMs, Rewinds rewinds, List<IndexFile> files, long filedLsn) {}
 
     /** Supplies copies of the logs, sorted by id and without pending removals. */
     interface Source {
@@ -115,7 +120,10 @@ final class Image {
         putVarint(out, info.lastAppendMs());
         putVarint(out, info.startOffset());
         putVarint(out, info.endOffset());
-        out.writeByte((info.sealed() ? SEALED : 0) | (extras ? EXTRAS : 0) | (policy ? POLICY : 0) | (filed != null ? FILED : 0));
+        out.writeByte((info.sealed() ? SEALED : 0)
+                | (extras ? EXTRAS : 0)
+                | (policy ? POLICY : 0)
+                | (filed != null ? FILED : 0));
         putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};
         try {
@@ -147,12 +155,21 @@ final class Image {
     }
 
     private static void write(DataOutputStream out, Producers producers, int version) throws IOException {
-        putVarint(out, producers.all().size());
+        boolean idle = producers.idleBelow > 0;
+        putVarint(
+                out,
+                version > 3
+                        ? 2L * producers.all().size() + (idle ? 1 : 0)
+                        : producers.all().size());
         for (Producer producer : producers.all()) {
             write(out, producer, version);
         }
-        if (version > 2 && !producers.all().isEmpty()) {
+        if (version > 2 && !producers.isBlank()) {
             putVarint(out, producers.forgottenBelow);
+        }
+        if (idle) {
+            putVarint(out, producers.idleBelow);
+            out.writeInt(producers.idleEpoch);
         }
     }
 
@@ -235,6 +252,12 @@ final class Image {
             putVarint(out, batch.count());
             putVarint(out, batch.offset());
             putVarint(out, batch.timestampMs());
+        }
+        if (version > 3 && producer.window.isEmpty()) {
+            putVarint(out, producer.seenMs + 1);
+            if (producer.seenMs != Producer.NOT_SEEN) {
+                putVarint(out, producer.seenEndOffset);
+            }
         }
     }
 

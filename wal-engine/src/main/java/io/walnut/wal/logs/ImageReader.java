@@ -77,20 +77,20 @@ final class ImageReader {
     }
 
     private static int readVersion(ImageInput in) throws IOException, MalformedException {
-            for (byte expected : MAGIC) {
-                if (in.u8() != expected) {
-                    throw new MalformedException("image: does not start with WLOGS");
-                }
+        for (byte expected : MAGIC) {
+            if (in.u8() != expected) {
+                throw new MalformedException("image: does not start with WLOGS");
             }
-            int version = in.u8();
-            if (version < OLDEST_VERSION || version > VERSION) {
-                String message =
-                        "image: version " + version + ", this program supports " + OLDEST_VERSION + " to " + VERSION;
-                if (version > VERSION && in.endsWithChecksum()) {
-                    throw new NewerImageException(message);
-                }
-                throw new MalformedException(message);
+        }
+        int version = in.u8();
+        if (version < OLDEST_VERSION || version > VERSION) {
+            String message =
+                    "image: version " + version + ", this program supports " + OLDEST_VERSION + " to " + VERSION;
+            if (version > VERSION && in.endsWithChecksum()) {
+                throw new NewerImageException(message);
             }
+            throw new MalformedException(message);
+        }
         return version;
     }
 
@@ -151,7 +151,10 @@ final class ImageReader {
         if (LogName.problem(name).isPresent()
                 || start < 0
                 || end < start
-                || flags > (version == 1 ? SEALED : SEALED | EXTRAS | (version > 2 ? POLICY : 0) | (version > 3 ? Image.FILED : 0))) {
+                || flags
+                        > (version == 1
+                                ? SEALED
+                                : SEALED | EXTRAS | (version > 2 ? POLICY : 0) | (version > 3 ? Image.FILED : 0))) {
             throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
@@ -197,7 +200,8 @@ final class ImageReader {
         return ranges.build();
     }
 
-    private static void readBatches(ImageInput in, LogState log, int version, long start) throws IOException, MalformedException {
+    private static void readBatches(ImageInput in, LogState log, int version, long start)
+            throws IOException, MalformedException {
         // Memory is allocated only as bytes arrive, so a wrong count leads to the end of the stream and not to a huge
         // allocation.
         long count = in.varint();
@@ -235,11 +239,13 @@ final class ImageReader {
 
     private static @Nullable Producers readProducers(ImageInput in, long logId, int version)
             throws IOException, MalformedException {
-        long count = in.varint();
+        long first = in.varint();
+        long count = version > 3 ? first >> 1 : first;
+        boolean idle = version > 3 && (first & 1) != 0;
         if (count < 0 || count > Producers.MAX + (version < 3 ? 0 : Producers.MAX_OPENED)) {
             throw new MalformedException("image: log " + logId + ": " + count + " producers");
         }
-        if (count == 0) {
+        if (count == 0 && !idle) {
             return null;
         }
         var producers = new Producers();
@@ -255,11 +261,19 @@ final class ImageReader {
             for (long j = 0; j < window; j++) {
                 producer.accept(new Producer.Accepted(in.varint(), (int) in.varint(), in.varint(), in.varint()));
             }
+            if (version > 3 && window == 0) {
+                producer.seenMs = in.varint() - 1;
+                producer.seenEndOffset = producer.seenMs == Producer.NOT_SEEN ? 0 : in.varint();
+            }
             producer.nextSequence = nextSequence;
             producer.appended = opened - 1;
             producers.restore(producer);
         }
         producers.forgottenBelow = version < 3 ? 0 : in.varint();
+        if (idle) {
+            producers.idleBelow = in.varint();
+            producers.idleEpoch = in.i32();
+        }
         return producers;
     }
 

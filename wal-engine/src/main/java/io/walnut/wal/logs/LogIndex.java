@@ -1,14 +1,5 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.Command.Retain;
-import java.io.UncheckedIOException;
-import java.util.Comparator;
-import java.util.Objects;
-import java.util.Queue;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiConsumer;
 import io.walnut.wal.logs.Command.Alter;
 import io.walnut.wal.logs.Command.Append;
 import io.walnut.wal.logs.Command.CommitCursor;
@@ -21,6 +12,7 @@ import io.walnut.wal.logs.Command.Fence;
 import io.walnut.wal.logs.Command.Lease;
 import io.walnut.wal.logs.Command.OpenProducer;
 import io.walnut.wal.logs.Command.ResolveProducer;
+import io.walnut.wal.logs.Command.Retain;
 import io.walnut.wal.logs.Command.Rewind;
 import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
@@ -32,14 +24,23 @@ import io.walnut.wal.logs.gaps.Compaction;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands, which
@@ -165,10 +166,16 @@ public final class LogIndex {
                 case Retain retain -> retain(retain);
                 case Compact compact -> compact(compact.logId(), compact);
                 case Rewind(long timestampMs) -> rewind(timestampMs);
+                case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> logIds) -> {
+                    long nowMs = advanceTime(timestampMs); // first, because it may undo a rewind
+                    yield batches.forgetIdle(logIds, storedTime(timestampMs - idleMs), nowMs);
+                }
             };
             return rewinds.visible(result);
         } catch (MalformedException e) {
             return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
+        } finally {
+            byId.heap.settle();
         }
     }
 
@@ -455,6 +462,20 @@ public final class LogIndex {
                 .toList();
     }
 
+    /** Returns what the index holds in the heap. Takes constant time. */
+    public HeapUsage heapUsage() {
+        return byId.heap.usage(batchesInHeap());
+    }
+
+    @Nullable
+    LogState log(String name) {
+        return byName.get(name);
+    }
+
+    long storedTime(long visibleMs) {
+        return rewinds.stored(visibleMs);
+    }
+
     /** Returns the number of logs. */
     public int size() {
         return byId.size();
@@ -689,6 +710,7 @@ public final class LogIndex {
             index.needed.update(log);
             index.batchesInHeap.addAndGet(log.batchesInHeap());
             index.nextLsn = Math.max(index.nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);
+            index.byId.heap.settle();
         });
         index.files = new IndexFiles(null, header.files(), header.filedLsn());
         index.version = header.version();

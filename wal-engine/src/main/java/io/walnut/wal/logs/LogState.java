@@ -110,6 +110,27 @@ final class LogState extends BatchIndex {
         return result;
     }
 
+    /** Reads the producers without changing or unpacking them. For any thread. */
+    synchronized <T> T readProducers(Function<Producers, T> reader) {
+        return reader.apply(producers());
+    }
+
+    synchronized int producerCount() {
+        return producers != null
+                ? producers.all().size()
+                : packedProducers != null ? packedProducers[0] / 2 : 0; // see Image
+    }
+
+    synchronized long producerBytes() {
+        return producers != null
+                ? producers.heapBytes()
+                : packedProducers != null ? HeapMeter.arrayBytes(packedProducers.length) : 0;
+    }
+
+    synchronized boolean hasExtras() {
+        return extras != null;
+    }
+
     synchronized void upgrade() {
         unpack();
         producers().upgrade(endOffset());
@@ -135,7 +156,7 @@ final class LogState extends BatchIndex {
     }
 
     private static byte @Nullable [] packed(Producers producers) {
-        return producers.all().isEmpty() ? null : Image.pack(producers);
+        return producers.isBlank() ? null : Image.pack(producers);
     }
 
     /** Checks or changes the cursors. */
@@ -206,7 +227,7 @@ final class LogState extends BatchIndex {
                                     Integer.toUnsignedString(item.producerEpoch())),
                     Integer.toUnsignedLong(producer.epoch));
         }
-        if (producer == null && !sealed && item.beganAt() < known.forgottenBelow) {
+        if (producer == null && !sealed && known.mayHaveForgotten(item.producerEpoch(), item.beganAt())) {
             return notAppended(
                     Reason.OUT_OF_SEQUENCE,
                     "log '%s' does not know producer %016x, and may have forgotten it"
@@ -269,7 +290,11 @@ final class LogState extends BatchIndex {
         if (extras != null) {
             extras.compaction = extras.compaction.within(offset, endOffset());
         }
-        return remove(before, offset, new OffsetRanges.Builder().add(startOffset(), offset).build(), dropped);
+        return remove(
+                before,
+                offset,
+                new OffsetRanges.Builder().add(startOffset(), offset).build(),
+                dropped);
     }
 
     private boolean remove(LiveOffsets before, long start, OffsetRanges offsets, Consumer<Chunk> dropped) {

@@ -1,7 +1,5 @@
 package io.walnut.wal.logs;
 
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Consumer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
@@ -9,8 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +25,8 @@ final class LogsById {
     private final Map<Long, AtomicReferenceArray<@Nullable LogState>> pages = new ConcurrentHashMap<>();
     private final AtomicInteger size = new AtomicInteger();
 
+    final HeapMeter heap = new HeapMeter(this);
+
     /** The images that are being written. */
     final List<ImageCapture> captures = new CopyOnWriteArrayList<>();
 
@@ -33,6 +35,7 @@ final class LogsById {
 
     void put(LogState log) {
         changed.add(log);
+        heap.beforeChange(log.id);
         pages.computeIfAbsent(page(log.id), _ -> new AtomicReferenceArray<>(PAGE))
                 .set(place(log.id), log);
         size.incrementAndGet();
@@ -60,6 +63,7 @@ final class LogsById {
         if (log != null) {
             preserve(log);
             changed.add(log);
+            heap.beforeChange(id);
         }
         return log;
     }
@@ -75,7 +79,9 @@ final class LogsById {
     void changeAll(Consumer<LogState> change) {
         inOrder().forEachRemaining(log -> {
             preserve(log);
+            heap.beforeChange(log.id);
             change.accept(log);
+            heap.settle(); // so that it does not collect the ids of all logs
         });
     }
 

@@ -29,12 +29,23 @@ final class Producer {
     /** Shared, because most producers are in epoch 1. */
     static final List<Ended> ZERO_FORGOTTEN = List.of(new Ended(0, FORGOTTEN));
 
+    static final long NOT_SEEN = -1;
+
+    // Estimates of the heap, including the producer's entry in a map.
+    private static final int BYTES = 200;
+    private static final int ACCEPTED_BYTES = 48;
+    private static final int ENDED_BYTES = 40;
+
     final long id;
     int epoch; // unsigned
     long nextSequence;
     List<Ended> ended = List.of(); // oldest first
     long appended = NOT_OPENED; // if opened: the number of records in all epochs
     final Deque<Accepted> window = new ArrayDeque<>(2);
+
+    // While the window is empty: the time and the end of the log when a search for idle producers first saw that.
+    long seenMs = NOT_SEEN;
+    long seenEndOffset;
 
     Producer(long id, int epoch) {
         this.id = id;
@@ -68,6 +79,32 @@ final class Producer {
         epoch = newEpoch;
         nextSequence = 0;
         window.clear();
+        seenMs = NOT_SEEN;
+    }
+
+    /** Returns whether it could be forgotten, but nothing says since when it has been idle. */
+    boolean lacksTime() {
+        return !isOpened() && window.isEmpty() && seenMs == NOT_SEEN;
+    }
+
+    /**
+     * Returns whether it was last used before a time, and may be forgotten. After its epoch was ended, that also takes another
+     * record in the log. Until then, no offset distinguishes a delayed batch of that epoch from the batch of a new producer.
+     */
+    boolean isIdle(long beforeMs, long endOffset) {
+        if (isOpened() || lacksTime()) {
+            return false;
+        }
+        return (window.isEmpty() ? seenMs : window.getLast().timestampMs) < beforeMs && lastOffset() < endOffset;
+    }
+
+    /** Returns an offset that is not below any of its batches, or the end of the log that any of its clients began at. */
+    long lastOffset() {
+        return window.isEmpty() ? seenEndOffset : window.getLast().offset;
+    }
+
+    int heapBytes() {
+        return BYTES + ACCEPTED_BYTES * window.size() + ENDED_BYTES * ended.size();
     }
 
     /** Returns the remembered batch with this sequence and number of records, or null. */
@@ -81,11 +118,11 @@ final class Producer {
         return null;
     }
 
-    void forgetEarlierEpochs() {
-        ended = switch (epoch) {
+    void forgetEpochsBelow(int first) {
+        ended = switch (first) {
             case 0 -> List.of();
             case 1 -> ZERO_FORGOTTEN;
-            default -> List.of(new Ended(epoch - 1, FORGOTTEN));
+            default -> List.of(new Ended(first - 1, FORGOTTEN));
         };
     }
 

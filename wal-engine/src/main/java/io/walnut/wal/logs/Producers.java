@@ -4,26 +4,42 @@ import io.walnut.wal.logs.Command.AppendItem;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
-/** The producers that a log remembers, sorted by their last appends. Not thread-safe. */
+/**
+ * The producers that a log remembers, sorted by their last use. Not thread-safe.
+ *
+ * <p>A log forgets producers when it has too many, and when they have been idle. Further batches of a forgotten producer are
+ * refused as out of sequence, so they are never appended twice. Only the first batch of an epoch looks like that of a new
+ * producer. It is refused if it says where its producer began and {@link #mayHaveForgotten} holds. No clock takes part in that
+ * decision, so forgetting a producer too early cannot cause a duplicate.
+ */
 final class Producers {
-    /**
-     * Maximum number of producers that a log remembers. Beyond that, it forgets the one whose last append is the oldest.
-     * Further batches of a forgotten producer are refused as out of sequence, so they are never appended twice. The exception
-     * is a retry of its very first batch, which looks like that of a new producer unless it says where the producer began.
-     */
+    /** Maximum number of producers that a log remembers. Beyond that, it forgets the one that was used least recently. */
     static final int MAX = 10_000;
 
     /** Maximum number of producers that were opened by name and are never forgotten. */
     static final int MAX_OPENED = 1_000;
 
+    /** The heap that this object and its empty map take. */
+    private static final int EMPTY_BYTES = 128;
+
     private final SequencedMap<Long, Producer> byId = new LinkedHashMap<>(2);
     private int opened;
 
-    /** No producer that was forgotten has appended at this offset or later. */
+    /** Invariant: a producer changes its size only between {@link #take} and {@link #put}. */
+    private long heapBytes = EMPTY_BYTES;
+
+    /** No producer that was forgotten because there were too many has appended at this offset or later. */
     long forgottenBelow;
+
+    /** No producer that was forgotten because it was idle has appended at this offset or later. 0 if there was none. */
+    long idleBelow;
+
+    /** No producer that was forgotten because it was idle had a higher epoch. Unsigned. */
+    int idleEpoch;
 
     @Nullable
     Producer get(long id) {
@@ -32,40 +48,63 @@ final class Producers {
 
     /** Adds a producer from an image. */
     void restore(Producer producer) {
-        byId.put(producer.id, producer);
+        put(producer);
         opened += producer.isOpened() ? 1 : 0;
     }
 
+    private @Nullable Producer take(long id) {
+        Producer producer = byId.remove(id);
+        heapBytes -= producer == null ? 0 : producer.heapBytes();
+        return producer;
+    }
+
+    private void put(Producer producer) {
+        byId.put(producer.id, producer);
+        heapBytes += producer.heapBytes();
+    }
+
+    /**
+     * Returns whether an unknown producer may have been forgotten after it used this epoch.
+     *
+     * @param beganAt an end offset that the log had before the first batch of the epoch was sent
+     */
+    boolean mayHaveForgotten(int epoch, long beganAt) {
+        return beganAt < forgottenBelow || (beganAt < idleBelow && Integer.compareUnsigned(epoch, idleEpoch) <= 0);
+    }
+
     void remember(AppendItem item, long offset, long timestampMs) {
-        Producer known = byId.remove(item.producerId());
+        Producer known = take(item.producerId());
         Producer producer = known != null ? known : create(item.producerId(), item.producerEpoch());
         if (Integer.compareUnsigned(item.producerEpoch(), producer.epoch) > 0) {
             producer.startEpoch(item.producerEpoch());
         }
         producer.accept(new Producer.Accepted(item.sequence(), item.count(), offset, timestampMs));
-        byId.put(item.producerId(), producer);
+        put(producer);
         forgetOldest(offset + item.count());
     }
 
+    /** Creates a producer that may have been here before. */
     private Producer create(long id, int epoch) {
         Producer producer = new Producer(id, epoch);
         if (forgottenBelow > 0) {
-            producer.forgetEarlierEpochs(); // it may have been here before
+            producer.forgetEpochsBelow(epoch);
+        } else if (idleBelow > 0) {
+            producer.forgetEpochsBelow(Integer.compareUnsigned(epoch, idleEpoch) <= 0 ? epoch : idleEpoch + 1);
         }
         return producer;
     }
 
     /** Ends an epoch unless it is over, and returns the number of its records, or {@link Producer#FORGOTTEN}. */
     long resolve(long id, int epoch, long beganAt, long endOffset) {
-        Producer known = byId.get(id);
-        if (known == null && beganAt < forgottenBelow) {
+        Producer known = take(id);
+        if (known == null && mayHaveForgotten(epoch, beganAt)) {
             return Producer.FORGOTTEN;
         }
         Producer producer = known != null ? known : create(id, epoch);
         if (Integer.compareUnsigned(producer.epoch, epoch) <= 0) {
             producer.startEpoch(epoch + 1);
         }
-        byId.putLast(id, producer);
+        put(producer);
         forgetOldest(endOffset);
         return producer.recordsOf(epoch);
     }
@@ -74,11 +113,30 @@ final class Producers {
         if (byId.size() - opened > MAX) {
             for (Producer oldest : byId.values()) {
                 if (!oldest.isOpened()) {
-                    byId.remove(oldest.id);
+                    Producer _ = take(oldest.id);
                     Producer.Accepted last = oldest.window.peekLast();
                     forgottenBelow = Math.max(forgottenBelow, last == null ? endOffset : last.offset() + 1);
                     return;
                 }
+            }
+        }
+    }
+
+    /**
+     * Forgets the producers that were last used before a time, except those that were opened by name. A producer whose epoch was
+     * ended has no batch with a time, so it counts as used when this method first sees it.
+     */
+    void forgetIdle(long beforeMs, long nowMs, long endOffset) {
+        for (Producer producer : List.copyOf(byId.values())) {
+            if (producer.isIdle(beforeMs, endOffset)) {
+                Producer _ = take(producer.id);
+                idleBelow = Math.max(idleBelow, producer.lastOffset() + 1);
+                if (Integer.compareUnsigned(producer.epoch, idleEpoch) > 0) {
+                    idleEpoch = producer.epoch;
+                }
+            } else if (producer.lacksTime()) {
+                producer.seenMs = nowMs;
+                producer.seenEndOffset = endOffset;
             }
         }
     }
@@ -90,15 +148,14 @@ final class Producers {
         if (opened == MAX_OPENED && (known == null || !known.isOpened())) {
             return null;
         }
+        Producer _ = take(id);
         Producer producer = known == null ? create(id, 0) : known;
-        byId.remove(id);
         if (!producer.isOpened()) {
-
             producer.appended = producer.nextSequence;
             opened++;
         }
         producer.startEpoch(epoch == 0 ? producer.epoch + 1 : epoch);
-        byId.put(id, producer);
+        put(producer);
         return producer;
     }
 
@@ -106,9 +163,10 @@ final class Producers {
     void remove(long id, long endOffset) {
         Producer known = byId.get(id);
         if (known != null && known.isOpened()) {
+            Producer _ = take(id);
             known.appended = Producer.NOT_OPENED;
             known.startEpoch(known.epoch + 1);
-            byId.putLast(id, known);
+            put(known);
             opened--;
             forgetOldest(endOffset);
         }
@@ -117,10 +175,24 @@ final class Producers {
     /** Images of the state in version 1 do not say what was forgotten, so all replicas begin version 2 with the same safe values. */
     void upgrade(long endOffset) {
         forgottenBelow = byId.size() < MAX ? 0 : endOffset;
-        byId.values().forEach(Producer::forgetEarlierEpochs);
+        for (Producer producer : List.copyOf(byId.values())) {
+            Producer _ = take(producer.id);
+            producer.forgetEpochsBelow(producer.epoch);
+            put(producer);
+        }
     }
 
     Collection<Producer> all() {
         return Collections.unmodifiableCollection(byId.values());
+    }
+
+    /** Returns whether there is nothing to remember, not even that producers were forgotten. */
+    boolean isBlank() {
+        return byId.isEmpty() && idleBelow == 0;
+    }
+
+    /** Returns an estimate of the heap that the producers take while they are not packed. */
+    long heapBytes() {
+        return heapBytes;
     }
 }

@@ -14,8 +14,11 @@ import java.util.Objects;
  * @param imageEvery number of commands after which upkeep saves an image of the index, which is also about the most that an
  *     open has to replay. Upkeep saves an image earlier if that frees more space than it takes
  * @param clock source of the timestamps of appends
+ * @param producerIdleTime time without appends after which upkeep forgets a producer; zero for never. See {@link
+ *     #withProducerIdleTime}
  */
-public record LogStoreOptions(WalOptions wal, Duration upkeepEvery, long imageEvery, InstantSource clock) {
+public record LogStoreOptions(
+        WalOptions wal, Duration upkeepEvery, long imageEvery, InstantSource clock, Duration producerIdleTime) {
     private static final Duration UPKEEP_EVERY = Duration.ofSeconds(10);
     private static final long IMAGE_EVERY = 1_000_000;
 
@@ -23,6 +26,9 @@ public record LogStoreOptions(WalOptions wal, Duration upkeepEvery, long imageEv
         Objects.requireNonNull(wal, "wal");
         Objects.requireNonNull(upkeepEvery, "upkeepEvery");
         Objects.requireNonNull(clock, "clock");
+        if (producerIdleTime.isNegative()) {
+            throw new IllegalArgumentException("producerIdleTime must not be negative, not " + producerIdleTime);
+        }
         // A store without an image replays its WAL from LSN 0. An existing WAL would ignore the option.
         if (wal.firstLsn() != 0) {
             throw new IllegalArgumentException(
@@ -34,24 +40,39 @@ public record LogStoreOptions(WalOptions wal, Duration upkeepEvery, long imageEv
         }
     }
 
+    /** Creates options with which idle producers are never forgotten. */
+    public LogStoreOptions(WalOptions wal, Duration upkeepEvery, long imageEvery, InstantSource clock) {
+        this(wal, upkeepEvery, imageEvery, clock, Duration.ZERO);
+    }
+
     /** Returns the defaults: those of the WAL, upkeep every 10 seconds, and an image every million commands. */
     public static LogStoreOptions defaults() {
         return new LogStoreOptions(WalOptions.defaults(), UPKEEP_EVERY, IMAGE_EVERY, InstantSource.system());
     }
 
     public LogStoreOptions withWal(WalOptions options) {
-        return new LogStoreOptions(options, upkeepEvery, imageEvery, clock);
+        return new LogStoreOptions(options, upkeepEvery, imageEvery, clock, producerIdleTime);
     }
 
     public LogStoreOptions withUpkeepEvery(Duration period) {
-        return new LogStoreOptions(wal, period, imageEvery, clock);
+        return new LogStoreOptions(wal, period, imageEvery, clock, producerIdleTime);
     }
 
     public LogStoreOptions withImageEvery(long commands) {
-        return new LogStoreOptions(wal, upkeepEvery, commands, clock);
+        return new LogStoreOptions(wal, upkeepEvery, commands, clock, producerIdleTime);
     }
 
     public LogStoreOptions withClock(InstantSource source) {
-        return new LogStoreOptions(wal, upkeepEvery, imageEvery, source);
+        return new LogStoreOptions(wal, upkeepEvery, imageEvery, source, producerIdleTime);
+    }
+
+    /**
+     * Returns these options with a time after which idle producers are forgotten. By default they are kept, because the caller
+     * numbers their batches and must be prepared for this: the next append of a forgotten producer is refused as {@code
+     * OUT_OF_SEQUENCE}, and must be sent again with sequence 0 in a higher epoch. A retry of an epoch's first batch is recognised only
+     * within this time, unless it has an {@linkplain LogAppend#expecting expected offset}.
+     */
+    public LogStoreOptions withProducerIdleTime(Duration time) {
+        return new LogStoreOptions(wal, upkeepEvery, imageEvery, clock, time);
     }
 }

@@ -2,6 +2,7 @@ package io.walnut.wal.store;
 
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.IdleProducers;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import java.io.IOException;
@@ -35,6 +36,7 @@ final class Upkeep {
     private final LogStoreOptions options;
     private final @Nullable ScheduledExecutorService executor;
     private final ReentrantLock running = new ReentrantLock();
+    private final IdleProducers idleProducers; // guarded by running
     private long imageLsn; // guarded by running
 
     Upkeep(
@@ -52,6 +54,7 @@ final class Upkeep {
         this.applier = applier;
         this.options = options;
         this.imageLsn = imageLsn;
+        this.idleProducers = new IdleProducers(TimeUnit.MILLISECONDS.convert(options.producerIdleTime()));
         this.executor = options.upkeepEvery().isZero()
                 ? null
                 : Executors.newSingleThreadScheduledExecutor(
@@ -90,8 +93,25 @@ final class Upkeep {
                 }
             }
             freeSpace();
+            forgetIdleProducers(nowMs);
         } finally {
             running.unlock();
+        }
+    }
+
+    private void forgetIdleProducers(long nowMs) throws IOException {
+        if (options.producerIdleTime().isZero() || !idleProducers.isDue(nowMs)) {
+            return;
+        }
+        IdleProducers.Found found = idleProducers.search(index, nowMs);
+        if (index.version() < IdleProducers.STATE_VERSION) {
+            if (!found.isNoticeable(Runtime.getRuntime().maxMemory())) {
+                return;
+            }
+            Result _ = store.submit(_ -> new Command.Upgrade(IdleProducers.STATE_VERSION));
+        }
+        for (List<Long> step : found.steps()) {
+            Result _ = store.submit(timestampMs -> idleProducers.command(timestampMs, step));
         }
     }
 

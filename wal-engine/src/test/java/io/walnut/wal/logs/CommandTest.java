@@ -36,6 +36,7 @@ class CommandTest {
             new Command.Append(6, APPEND.items(), true),
             new Command.Upgrade(2),
             new Command.Rewind(5),
+            new Command.ForgetProducers(5, 3, List.of(1L, 2L)),
             new Command.Configure(5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L)),
             new Command.Expire(5, List.of(300L, 1L)),
             new Command.Retain(5, List.of(new Command.Retain.Due(300, 7, 4, 9))),

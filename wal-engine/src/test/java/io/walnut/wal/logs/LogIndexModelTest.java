@@ -2,9 +2,8 @@ package io.walnut.wal.logs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.FaultyStorage;
-import java.util.stream.LongStream;
+import io.walnut.wal.io.Storage;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.AppendOutcome;
@@ -21,6 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -64,7 +65,9 @@ class LogIndexModelTest {
             lsn += 1 + (random.nextInt(50) == 0 ? random.nextInt(100_000) : 0);
             Command command = command(random, model);
             if (command instanceof Command.Expire expire && random.nextInt(4) > 0) {
-                command = index.expiry(expire.timestampMs(), 2).stream().findFirst().orElse(command);
+                command = index.expiry(expire.timestampMs(), 2).stream()
+                        .findFirst()
+                        .orElse(command);
             }
             history.add(new Applied(lsn, command.encode()));
 
@@ -81,6 +84,11 @@ class LogIndexModelTest {
                 assertThat(index.neededLsn()).as("needed at step %d", step).isLessThanOrEqualTo(model.neededLsn());
             }
             look(random, index, model);
+            HeapUsage heap = index.heapUsage();
+            assertThat(Stream.of(heap.logs(), heap.cursors(), heap.producers(), heap.compactedRanges())
+                            .map(HeapUsage.Amount::count))
+                    .as("items at step %d", step)
+                    .isEqualTo(model.counts());
             if (random.nextInt(200) == 0) {
                 byte[] image = save(index);
                 index = LogIndex.load(new ByteArrayInputStream(image));
@@ -95,10 +103,16 @@ class LogIndexModelTest {
         history.forEach(applied -> replayed.apply(applied.lsn, applied.command));
         lookAtAll(replayed, model);
         if (heapBatches == Long.MAX_VALUE) {
-            assertThat(save(replayed)).as("image after a replay without reloads").isEqualTo(save(index));
+            assertThat(save(replayed))
+                    .as("image after a replay without reloads")
+                    .isEqualTo(save(index));
         } else {
             assertThat(index.files().endLsn).as("batches were moved to files").isPositive();
         }
+        for (LogInfo log : replayed.list("", "", Integer.MAX_VALUE)) {
+            replayed.apply(++lsn, new Command.Delete(log.name(), log.id()).encode());
+        }
+        assertThat(replayed.heapUsage().bytes()).as("heap without logs").isZero();
     }
 
     static Command command(Random random, NaiveLogs model) {
@@ -106,7 +120,7 @@ class LogIndexModelTest {
         long id = random.nextInt(4) == 0
                 ? random.nextLong(0, model.lastId() + 2)
                 : random.nextBoolean() ? Command.ANY_LOG : model.id(name);
-        return switch (random.nextInt(65)) {
+        return switch (random.nextInt(67)) {
             case 0, 1, 2 -> new Command.Create(random.nextInt(100_000), name, settings(random));
             case 3 -> new Command.Delete(random.nextInt(4) == 0 ? name : "nobody", id);
             case 4 -> new Command.Seal(random.nextInt(4) == 0 ? name : "../x", id);
@@ -124,6 +138,11 @@ class LogIndexModelTest {
             case 17, 18 -> configure(random, name, id);
             case 19 -> new Command.Expire(model.timeMs() + random.nextInt(20_000), List.of(id, model.id(name)));
             case 20, 21 -> compact(random, model, name);
+            case 24, 25 ->
+                new Command.ForgetProducers(
+                        Math.max(0, model.timeMs() + random.nextInt(2_000) - 500),
+                        random.nextInt(30_000),
+                        List.of(id, model.id(name)));
             default -> append(random, model);
         };
     }
@@ -133,7 +152,7 @@ class LogIndexModelTest {
         long producer = 1L + random.nextInt(2);
         int epoch = Math.max(0, model.epoch(log, producer) + 1 - random.nextInt(random.nextBoolean() ? 3 : 20));
         return random.nextBoolean()
-                ? new Command.ResolveProducer(log, producer, epoch, 0)
+                ? new Command.ResolveProducer(log, producer, epoch, random.nextLong(model.longest() + 1))
                 : new Command.OpenProducer(log, producer, random.nextBoolean() ? 0 : epoch, random.nextInt(4) == 0);
     }
 
@@ -202,7 +221,11 @@ class LogIndexModelTest {
                     1 + random.nextInt(random.nextInt(10) == 0 ? 1000 : 2),
                     random.nextInt(),
                     ByteBuffer.allocate(random.nextInt(5)),
-                    random.nextInt(10) == 0 ? random.nextLong(0, model.longest() + 1) : Command.ANY_OFFSET,
+                    random.nextInt(10) == 0
+                            ? random.nextLong(0, model.longest() + 1)
+                            : producerId != 0 && random.nextInt(4) == 0
+                                    ? AppendItem.producerBeganAt(random.nextLong(model.longest() + 1))
+                                    : Command.ANY_OFFSET,
                     random.nextInt(6)));
         }
         long time = model.timeMs() + random.nextInt(2_000) - 200;

@@ -126,7 +126,7 @@ class LogIndexSizeTest {
         return new Append(timestampMs, List.of(new AppendItem(1, 0, 0, 0, count, 0, ByteBuffer.allocate(0)))).encode();
     }
 
-    private static long usedBytes() {
+    static long usedBytes() {
         Runtime runtime = Runtime.getRuntime();
         long used = Long.MAX_VALUE;
         for (int i = 0; i < 4; i++) {

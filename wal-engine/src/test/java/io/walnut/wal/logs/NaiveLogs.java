@@ -38,6 +38,9 @@ final class NaiveLogs {
         final BitSet removed = new BitSet();
         final Map<String, CursorState> cursors = new TreeMap<>();
 
+        /** The producers as they were when they were forgotten. */
+        final List<Writer> forgotten = new ArrayList<>();
+
         Log(long id, String name, long createdMs) {
             this.id = id;
             this.name = name;
@@ -52,6 +55,7 @@ final class NaiveLogs {
             Log copy = new Log(id, name, createdMs);
             copy.batches.addAll(batches);
             writers.forEach((producer, writer) -> copy.writers.put(producer, writer.copy()));
+            copy.forgotten.addAll(forgotten);
             copy.start = start;
             copy.end = end;
             copy.lastAppendMs = lastAppendMs;
@@ -62,6 +66,24 @@ final class NaiveLogs {
             copy.writerEpoch = writerEpoch;
             copy.cursors.putAll(cursors);
             return copy;
+        }
+
+        boolean mayHaveForgotten(int epoch, long beganAt) {
+            return forgotten.stream().anyMatch(writer -> writer.lastOffset() >= beganAt)
+                    && forgotten.stream().anyMatch(writer -> writer.epoch >= epoch);
+        }
+
+        /** Returns the known producer, or a new one that cannot tell about the earlier epochs that a forgotten one may have used. */
+        Writer writer(long id, int epoch) {
+            Writer writer = writers.get(id);
+            if (writer == null) {
+                writer = new Writer();
+                writer.epoch = epoch;
+                int highest =
+                        forgotten.stream().mapToInt(each -> each.epoch).max().orElse(-1);
+                writer.unknownUpTo = Math.min(epoch - 1, highest);
+            }
+            return writer;
         }
 
         LogDetails details() {
@@ -88,6 +110,9 @@ final class NaiveLogs {
         int epoch;
         boolean opened;
         long appended;
+        int unknownUpTo = -1;
+        long seenMs = -1;
+        long seenEnd;
         final List<Long> sequences = new ArrayList<>();
         final List<BatchLocation> batches = new ArrayList<>();
 
@@ -98,6 +123,7 @@ final class NaiveLogs {
             next.epoch = epoch;
             next.sequences.clear();
             next.batches.clear();
+            next.seenMs = -1;
             return next;
         }
 
@@ -105,11 +131,18 @@ final class NaiveLogs {
             Writer copy = new Writer();
             copy.epoch = epoch;
             copy.opened = opened;
+            copy.unknownUpTo = unknownUpTo;
+            copy.seenMs = seenMs;
+            copy.seenEnd = seenEnd;
             copy.recordsByEpoch.putAll(recordsByEpoch);
             copy.appended = appended;
             copy.sequences.addAll(sequences);
             copy.batches.addAll(batches);
             return copy;
+        }
+
+        long lastOffset() {
+            return batches.isEmpty() ? seenEnd : batches.getLast().baseOffset();
         }
 
         long next() {
@@ -148,9 +181,9 @@ final class NaiveLogs {
                 yield new Result.Appends(outcomes);
             }
             case Command.Upgrade(long to) -> {
- version = to;
- yield new Result.Appends(List.of());
-}
+                version = to;
+                yield new Result.Appends(List.of());
+            }
             case Command.Rewind _ -> throw new UnsupportedOperationException("RewindTest has the model of times");
             case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) ->
                 transaction(lsn, timestampMs, items, moves);
@@ -158,13 +191,22 @@ final class NaiveLogs {
             case Command.Configure configure -> configure(configure);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
             case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
-                expire(lsn, due(timestampMs), due.stream().map(Command.Retain.Due::logId).toList());
+                expire(
+                        lsn,
+                        due(timestampMs),
+                        due.stream().map(Command.Retain.Due::logId).toList());
             case Command.Compact(long id, long keepDeletesMs, Compaction compaction) ->
                 compact(byId(id), keepDeletesMs, compaction.removed());
             case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->
                 open(id, producer, epoch, remove);
-            case Command.ResolveProducer(long id, long producer, int epoch, long _) ->
-                resolve(byId(id), producer, epoch);
+            case Command.ResolveProducer(long id, long producer, int epoch, long beganAt) ->
+                resolve(byId(id), producer, epoch, beganAt);
+            case Command.ForgetProducers _ when version < 3 -> rejected(Reason.MALFORMED, null, 0);
+            case Command.ForgetProducers(long timestampMs, long idleMs, List<Long> ids) -> {
+                timeMs = Math.max(timeMs, timestampMs);
+                ids.stream().map(this::byId).filter(Objects::nonNull).forEach(log -> forget(log, timestampMs - idleMs));
+                yield new Result.Appends(List.of());
+            }
         };
     }
 
@@ -176,6 +218,34 @@ final class NaiveLogs {
             }
         }
         return new Result.Appends(List.of());
+    }
+
+    private void forget(Log log, long beforeMs) {
+        Map.copyOf(log.writers).forEach((id, writer) -> {
+            if (writer.opened) {
+                return;
+            }
+            if (writer.batches.isEmpty() && writer.seenMs < 0) {
+                writer.seenMs = timeMs;
+                writer.seenEnd = log.end;
+                return;
+            }
+            long usedMs = writer.batches.isEmpty()
+                    ? writer.seenMs
+                    : writer.batches.getLast().timestampMs();
+            if (usedMs < beforeMs && writer.lastOffset() < log.end) {
+                log.forgotten.add(log.writers.remove(id));
+            }
+        });
+    }
+
+    /** Returns the numbers of logs, cursors, producers and compacted ranges. */
+    List<Long> counts() {
+        return List.of(
+                (long) logs.size(),
+                logs.stream().mapToLong(log -> log.cursors.size()).sum(),
+                logs.stream().mapToLong(log -> log.writers.size()).sum(),
+                logs.stream().mapToLong(log -> removed(log.id).size()).sum());
     }
 
     private Result configure(Command.Configure command) {
@@ -281,16 +351,20 @@ final class NaiveLogs {
         return new Result.Opened(next.epoch, next.appended);
     }
 
-    private static Result resolve(@Nullable Log log, long producer, int epoch) {
+    private static Result resolve(@Nullable Log log, long producer, int epoch, long beganAt) {
         if (log == null) {
             return rejected(Reason.LOG_NOT_FOUND, null, 0);
         }
-        Writer writer = log.writers.get(producer);
-        if (writer == null || writer.epoch <= epoch) {
+        if (!log.writers.containsKey(producer) && log.mayHaveForgotten(epoch, beganAt)) {
+            return rejected(Reason.OUT_OF_SEQUENCE, log, 0);
+        }
+        Writer writer = log.writer(producer, epoch);
+        if (writer.epoch <= epoch) {
             writer = Writer.after(writer, epoch + 1);
             log.writers.put(producer, writer);
         }
-        return writer.recordsByEpoch.subMap(epoch, writer.epoch).size() > Producer.EPOCHS
+        return epoch <= writer.unknownUpTo
+                        || writer.recordsByEpoch.subMap(epoch, writer.epoch).size() > Producer.EPOCHS
                 ? rejected(Reason.OUT_OF_SEQUENCE, log, 0)
                 : new Result.Opened(epoch, writer.recordsByEpoch.getOrDefault(epoch, 0L));
     }
@@ -472,6 +546,9 @@ final class NaiveLogs {
                 return new NotAppended(
                         new Rejection(Reason.FENCED, "", log.start, log.end, Integer.toUnsignedLong(writer.epoch)));
             }
+            if (writer == null && !log.sealed && log.mayHaveForgotten(item.producerEpoch(), item.beganAt())) {
+                return new NotAppended(new Rejection(Reason.OUT_OF_SEQUENCE, "", log.start, log.end, 0));
+            }
             long expected = 0;
             if (writer != null && item.producerEpoch() == writer.epoch) {
                 expected = writer.next();
@@ -503,7 +580,7 @@ final class NaiveLogs {
         log.lastAppendMs = timeMs;
         if (item.producerId() != 0) {
             if (writer == null || Integer.compareUnsigned(item.producerEpoch(), writer.epoch) > 0) {
-                writer = Writer.after(writer, item.producerEpoch());
+                writer = Writer.after(log.writer(item.producerId(), item.producerEpoch()), item.producerEpoch());
                 log.writers.put(item.producerId(), writer);
             }
             writer.appended += writer.opened ? item.count() : 0;

@@ -23,7 +23,9 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         SECURITY(
                 "the access file differs from another member's, credentials cannot be reloaded, or a certificate is expiring; see the member's log"),
         FUTURE_TIME(
-                "the time of the logs is more than a minute ahead of the clocks, so records do not age; start and upgrade all members, and check their clocks");
+                "the time of the logs is more than a minute ahead of the clocks, so records do not age; start and upgrade all members, and check their clocks"),
+        HEAP(
+                "logs, cursors and producers take over 80 % of their share of the heap, and more will be refused; delete unused ones, or raise WALNUT_HEAP");
 
         private final String advice;
 

@@ -92,7 +92,7 @@ public final class AlarmRules {
         List<String> faster = members.stream()
                 .filter(other -> other.votes
                         && other.vitals != null
-                        && (other.vitals.troubles() & ~Alarm.Kind.SECURITY.bit()) == 0
+                        && (other.vitals.troubles() & ~(Alarm.Kind.SECURITY.bit() | Alarm.Kind.HEAP.bit())) == 0
                         && !other.vitals.slowSyncs()
                         && other.vitals.syncMicros() * TIMES_SLOWER <= slow.syncMicros())
                 .map(Reading::node)

@@ -22,14 +22,21 @@ import org.jspecify.annotations.Nullable;
  * What a follower says of itself in each answer to a heartbeat, in field numbers that Ratis does not use.
  *
  * @param stateVersion the newest version of the replicated state that it supports
+ * @param heapLimitBytes the heap that the state may take on it; 0 if it does not say
  * @param vitals null from older versions
  */
 public record FollowerNote(
-        boolean storageFull, int stateVersion, @Nullable Vitals vitals) {
+        boolean storageFull,
+        int stateVersion,
+        long heapLimitBytes,
+        @Nullable Vitals vitals) {
     private static final int STORAGE_FULL = 7421;
     private static final int STATE_VERSION = 7422;
     /** Repeated: the components of {@link Vitals} in their order. */
     private static final int VITALS = 7423;
+
+    /** In KiB. */
+    private static final int HEAP_LIMIT = 7426;
 
     /** Returns an interceptor that adds the current note to this member's answers. */
     public static PeerCall.Interceptor from(Supplier<FollowerNote> self) {
@@ -98,7 +105,8 @@ public record FollowerNote(
     private AppendEntriesReplyProto addTo(AppendEntriesReplyProto reply) {
         var fields = UnknownFieldSet.newBuilder()
                 .mergeVarintField(STORAGE_FULL, storageFull ? 1 : 0)
-                .mergeVarintField(STATE_VERSION, stateVersion);
+                .mergeVarintField(STATE_VERSION, stateVersion)
+                .mergeVarintField(HEAP_LIMIT, Math.clamp(heapLimitBytes >> 10, 0, Integer.MAX_VALUE));
         if (vitals != null) {
             fields.addField(
                     VITALS,
@@ -125,7 +133,11 @@ public record FollowerNote(
                                 parts.get(3),
                                 parts.get(4).intValue())
                         .heardBetween(askedMs, answeredMs);
-        return new FollowerNote(field(reply, STORAGE_FULL) != 0, field(reply, STATE_VERSION), vitals);
+        return new FollowerNote(
+                field(reply, STORAGE_FULL) != 0,
+                field(reply, STATE_VERSION),
+                (long) field(reply, HEAP_LIMIT) << 10,
+                vitals);
     }
 
     private static int field(AppendEntriesReplyProto reply, int number) {

@@ -1,0 +1,103 @@
+package io.walnut.wal.logs;
+
+import io.walnut.wal.logs.HeapUsage.Amount;
+import java.util.HashSet;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the totals of {@link HeapUsage} up to date. It subtracts a log before a command changes it and adds it again afterwards,
+ * which takes constant time for each changed log. The applying thread updates the totals; any thread may read them.
+ *
+ * <p>The sizes assume compressed references, which the JVM uses for heaps below 32 GiB. {@code HeapUsageTest} compares them with
+ * the real heap.
+ */
+final class HeapMeter {
+    private static final int LOG_BYTES = 120;
+    private static final int FIRST_BATCH_BYTES = 40;
+    private static final int EXTRAS_BYTES = 200;
+    private static final int BATCH_BYTES = 8;
+    private static final int RANGE_BYTES = 16;
+
+    private final LogsById byId;
+    private Set<Long> changing = new HashSet<>();
+    private long logBytes;
+    private long cursorCount;
+    private long cursorBytes;
+    private long producerCount;
+    private long producerBytes;
+    private long rangeCount;
+
+    private volatile HeapUsage settled;
+
+    HeapMeter(LogsById byId) {
+        this.byId = byId;
+        this.settled = totals();
+    }
+
+    /** Returns the heap that an array of bytes takes. */
+    static int arrayBytes(int length) {
+        return (16 + length + 7) & ~7;
+    }
+
+    /** Returns the heap that a string takes. */
+    static int stringBytes(String text) {
+        return text.isEmpty()
+                ? 0
+                : 24 + arrayBytes(text.chars().allMatch(c -> c < 256) ? text.length() : 2 * text.length());
+    }
+
+    /** Must be called before a command creates, changes or deletes the log with this id. */
+    void beforeChange(long id) {
+        if (changing.add(id)) {
+            add(byId.get(id), -1);
+        }
+    }
+
+    /** Must be called after each command. */
+    void settle() {
+        if (!changing.isEmpty()) {
+            changing.forEach(id -> add(byId.get(id), 1));
+            changing = new HashSet<>(); // clearing takes as long as the largest command so far
+            settled = totals();
+        }
+    }
+
+    private void add(@Nullable LogState log, int sign) {
+        if (log != null) {
+            logBytes += (long) sign
+                    * (LOG_BYTES
+                            + arrayBytes(log.nameBytes.length)
+                            + (log.endOffset() > 0 ? FIRST_BATCH_BYTES : 0)
+                            + (log.hasExtras() ? EXTRAS_BYTES : 0));
+            producerCount += (long) sign * log.producerCount();
+            producerBytes += sign * log.producerBytes();
+            if (log.hasExtras()) {
+                cursorCount +=
+                        (long) sign * log.withCursors(cursors -> cursors.all().size());
+                cursorBytes += sign * log.withCursors(Cursors::heapBytes);
+                rangeCount += (long) sign * log.compaction().removed().size();
+            }
+        }
+    }
+
+    private HeapUsage totals() {
+        return new HeapUsage(
+                new Amount(byId.size(), logBytes),
+                new Amount(cursorCount, cursorBytes),
+                new Amount(producerCount, producerBytes),
+                new Amount(rangeCount, rangeCount * RANGE_BYTES),
+                new Amount(0, 0));
+    }
+
+    /** Returns the totals after the last command. */
+    HeapUsage usage(long batchesInHeap) {
+        HeapUsage now = settled;
+        return new HeapUsage(
+                now.logs(),
+                now.cursors(),
+                now.producers(),
+                now.compactedRanges(),
+                new Amount(batchesInHeap, batchesInHeap * BATCH_BYTES));
+    }
+}

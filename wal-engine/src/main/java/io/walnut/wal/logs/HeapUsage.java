@@ -1,0 +1,39 @@
+package io.walnut.wal.logs;
+
+import java.util.Locale;
+
+/** How much of each kind of state the index holds, with estimates of the heap that it takes. */
+public record HeapUsage(Amount logs, Amount cursors, Amount producers, Amount compactedRanges, Amount batches) {
+    /** What grows in the heap. */
+    public enum Kind {
+        LOGS,
+        CURSORS,
+        PRODUCERS,
+        COMPACTED_RANGES,
+        /** Only those that are not in index files. */
+        BATCHES;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+    }
+
+    /** A number of items, and the heap that they take together. */
+    public record Amount(long count, long bytes) {}
+
+    public Amount of(Kind kind) {
+        return switch (kind) {
+            case LOGS -> logs;
+            case CURSORS -> cursors;
+            case PRODUCERS -> producers;
+            case COMPACTED_RANGES -> compactedRanges;
+            case BATCHES -> batches;
+        };
+    }
+
+    /** Returns the bytes of all kinds together. */
+    public long bytes() {
+        return logs.bytes + cursors.bytes + producers.bytes + compactedRanges.bytes + batches.bytes;
+    }
+}
