@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Clients that are connected to one node each, whatever its role. Other clients send linearizable reads to the leader. Only these
- * clients show whether a follower, or an old leader that does not know that it was replaced, also returns everything that was
+ * Clients that are connected to one node each, whatever its role. Other clients avoid members that look unhealthy. Only these
+ * clients show whether a lagging follower, or an old leader that does not know that it was replaced, also returns everything that was
  * acknowledged. When a client meets an error it discovers other nodes and uses those from then on, so each client is replaced
  * after a few calls. Not for appends. Used by one thread.
  */
@@ -23,6 +23,7 @@ final class NodeClients implements AutoCloseable {
         Used(Cluster.Node node) {
             walnut = Walnut.builder()
                     .endpoints(node.endpoint())
+                    .spreadReads(false)
                     .deadline(DEADLINE)
                     .build();
         }

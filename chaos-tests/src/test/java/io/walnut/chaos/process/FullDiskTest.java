@@ -154,6 +154,7 @@ class FullDiskTest {
         // The endpoint that is named first is asked first.
         try (Walnut client = Walnut.builder()
                         .endpoints(full.endpoint() + "," + cluster.endpoints())
+                        .spreadReads(false)
                         .build();
                 LogReader tail = client.tail(LOG, 0)) {
             for (String line : appended) {
