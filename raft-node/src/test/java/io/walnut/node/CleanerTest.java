@@ -70,6 +70,33 @@ class CleanerTest {
     }
 
     @Test
+    void smallSegmentsAreJoinedAndAFollowerStillGetsTheirEntries() throws Exception {
+        try (StorageCluster cluster = new StorageCluster(directory)) {
+            cluster.walnut.createLog("quiet");
+            cluster.settle();
+            cluster.stop(3);
+            cluster.awaitReady();
+            for (int i = 0; i < 42; i++) {
+                cluster.append("quiet", i, 100);
+                cluster.snapshot();
+            }
+            String hash = ClusterHash.of(cluster.walnut).members().getFirst().hash();
+
+            var _ = cluster.storage().clean();
+            for (int n = 1; n <= 2; n++) {
+                assertThat(Rot.files(cluster.group(n).resolve("wal"), ".seg")).hasSizeLessThan(30);
+            }
+            cluster.stop(1, 2);
+            cluster.start(1, 2, 3);
+            cluster.awaitReady();
+            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(Rot.files(cluster.group(3).resolve("snapshots"), ""))
+                    .as("it needed no snapshot")
+                    .isEmpty();
+        }
+    }
+
+    @Test
     @Tag("slow")
     void entriesThatAFollowerLacksAreSparedAndASnapshotReplacesThoseThatItLoses() throws Exception {
         try (StorageCluster cluster = filled()) {

@@ -2,6 +2,7 @@ package io.walnut.wal;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,14 @@ public interface SealedFiles {
 
     /** Returns the parts in order. The first may begin before the log does. */
     List<Part> parts();
+
+    /**
+     * Returns a stamp for each segment: a number that stays the same across restarts, and differs for any other file, also one that
+     * replaces this segment or has the same LSNs in another log. A segment without a stamp cannot be recognised again.
+     */
+    default Map<Part, Long> stamps() {
+        return Map.of();
+    }
 
     /** Returns the space that the batch with this LSN takes in its file, without reading the batch. */
     long bytesOf(long lsn) throws WalException;

@@ -11,7 +11,9 @@ import io.walnut.wal.segment.Segment;
 import io.walnut.wal.state.EngineState;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -68,11 +70,26 @@ public final class Rewriter implements SealedFiles {
                 return parts;
             }
             next = segment.endLsn();
-            parts.add(new SealedFiles.Part(
-                    new LsnRange(segment.baseLsn(), next), segment.fileBytes(), segment.gone() > 0));
+            parts.add(part(segment));
         }
         addHole(next, view.durableLsn, parts);
         return parts;
+    }
+
+    private static SealedFiles.Part part(Segment segment) {
+        return new SealedFiles.Part(
+                new LsnRange(segment.baseLsn(), segment.endLsn()), segment.fileBytes(), segment.gone() > 0);
+    }
+
+    @Override
+    public Map<SealedFiles.Part, Long> stamps() {
+        Map<SealedFiles.Part, Long> stamps = new HashMap<>();
+        for (Segment segment : state.segments.all()) {
+            if (segment.sealed()) {
+                stamps.put(part(segment), (segment.id() << Integer.SIZE) | Integer.toUnsignedLong(segment.salt()));
+            }
+        }
+        return stamps;
     }
 
     private static void addHole(long from, long to, List<SealedFiles.Part> parts) {

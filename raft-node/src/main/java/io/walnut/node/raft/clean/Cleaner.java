@@ -1,11 +1,13 @@
 package io.walnut.node.raft.clean;
 
+import io.walnut.node.raft.clean.SegmentUsage.MostlyDead;
 import io.walnut.node.raft.log.CatchingUp;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,25 +19,29 @@ import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Copies the live entries of mostly dead segments into new ones. Entries keep their indexes and bytes. For one thread. */
+/**
+ * Copies the live entries of mostly dead segments into new ones, and joins small segments. Entries keep their indexes and bytes.
+ * Each call does a bounded amount of work. For one thread.
+ */
 public final class Cleaner {
     private static final Logger LOG = LoggerFactory.getLogger(Cleaner.class);
 
-    private static final int MOST_LIVE_PERCENT = 40;
-    /** Header, padding and trailer of a new file. */
-    private static final int FILE_BYTES = 12 << 10;
-    /** A file below this fraction of a segment joins a neighbour that is cleaned, so that small files do not pile up. */
-    private static final int SMALL = 16;
+    // A step ends after the run with which it reaches one of these.
+    private static final int STEP_RUNS = 256;
+    private static final int STEP_COPIED_SEGMENTS = 8;
+    private static final int STEP_LIVE_RANGES = 250_000;
 
     private final MemberStore store;
     private final IntConsumer pace;
+    private final SegmentUsage usage;
+    private final SegmentJoiner joiner;
     private final AtomicLong freed = new AtomicLong();
+    private long rewrites;
 
     /** Adjacent segments that become one. */
-    private record Run(long from, long to, long bytes, long liveBytes, boolean worthwhile) {
+    private record Run(long from, long to, long bytes, long liveBytes) {
         Run and(Run next) {
-            return new Run(
-                    from, next.to, bytes + next.bytes, liveBytes + next.liveBytes, worthwhile || next.worthwhile);
+            return new Run(from, next.to, bytes + next.bytes, liveBytes + next.liveBytes);
         }
     }
 
@@ -43,6 +49,8 @@ public final class Cleaner {
     public Cleaner(MemberStore store, IntConsumer pace) {
         this.store = store;
         this.pace = pace;
+        this.usage = SegmentUsage.of(store.wal(), store.state(), store.damage());
+        this.joiner = new SegmentJoiner(store.wal(), store.damage(), store.segmentBytes(), pace);
     }
 
     /** Returns the bytes freed since the start. Thread-safe. */
@@ -50,30 +58,98 @@ public final class Cleaner {
         return freed.get();
     }
 
+    /** Returns the number of segments written since the start. Snapshots link to the old files until they are replaced. */
+    public long rewrites() {
+        return rewrites;
+    }
+
+    /** Makes the following calls of {@link #measure} look at every segment again. */
+    public void remeasureAll() {
+        usage.outdate();
+    }
+
+    /** Measures some of the segments that are new, or in which much has died. Returns whether more of them are left. */
+    public boolean measure() throws WalException {
+        return usage.measure(limit());
+    }
+
     /**
-     * Cleans if that frees at least {@code leastBytes}. The space is free once no snapshot links to the old files.
+     * Cleans some of the measured segments, if cleaning all of them frees at least {@code leastBytes}.
      *
      * @param allowed asked only if there is something to do
+     * @return whether another call can clean more at once
      */
-    public void run(long leastBytes, BooleanSupplier allowed) throws IOException {
+    public boolean clean(long leastBytes, BooleanSupplier allowed) throws IOException {
         long limit = limit();
-        if (store.wal().bytesBelow(limit) - store.wal().bytesBelow(store.state().neededLsn()) < leastBytes) {
-            return;
-        }
-        LiveEntries live = new LiveEntries(store.state(), limit);
-        List<Run> runs = plan(live, limit);
+        List<MostlyDead> segments = usage.mostlyDead(limit);
+        List<Run> runs = plan(segments);
         if (runs.stream().mapToLong(run -> run.bytes - run.liveBytes).sum() < leastBytes || !allowed.getAsBoolean()) {
-            return;
+            return false;
         }
-        // The snapshot is taken after the live entries were collected, so it needs no others.
+        List<OffsetRanges> live = collect(
+                runs,
+                new LiveEntries(
+                        store.state(),
+                        limit,
+                        segments.stream().map(MostlyDead::part).toList()));
+        // The snapshot is taken after the live entries were collected, so it needs no others. The index must not be
+        // asked again after this point, because it may then lack batches that the snapshot has.
         long _ = store.replaceSnapshots();
-        store.log().purgeAllBefore(runs.getLast().to - 1);
+        store.log().purgeAllBefore(runs.get(live.size() - 1).to - 1);
+        long before = rewrites;
         long findings = store.damage().findings();
-        for (Run run : runs) {
-            if (run.to <= store.floor() && store.damage().findings() == findings) { // repairs come first
-                clean(run, live);
+        for (int i = 0; i < live.size(); i++) {
+            if (runs.get(i).to > store.floor() || store.damage().findings() != findings) { // repairs come first
+                return false;
+            }
+            rewrite(runs.get(i), live.get(i));
+        }
+        return rewrites > before && live.size() < runs.size();
+    }
+
+    /** Returns the live entries of as many of the first runs as make one step. */
+    private List<OffsetRanges> collect(List<Run> runs, LiveEntries entries) {
+        List<OffsetRanges> live = new ArrayList<>();
+        long ranges = 0;
+        long bytes = 0;
+        while (live.size() < runs.size() && ranges < STEP_LIVE_RANGES && fitsIntoStep(live.size(), bytes)) {
+            Run run = runs.get(live.size());
+            live.add(entries.copy(new LsnRange(run.from, run.to)));
+            ranges += live.getLast().size();
+            bytes += run.liveBytes;
+        }
+        return live;
+    }
+
+    private boolean fitsIntoStep(int runs, long copiedBytes) {
+        return runs < STEP_RUNS && copiedBytes < STEP_COPIED_SEGMENTS * store.segmentBytes();
+    }
+
+    /**
+     * Joins some runs of small segments.
+     *
+     * @param allowed asked only if there is something to do
+     * @return whether it has joined any, after which more may be due
+     */
+    public boolean join(BooleanSupplier allowed) throws IOException {
+        List<LsnRange> runs = joiner.plan(store.applied() + 1, store.floor());
+        if (runs.isEmpty() || !allowed.getAsBoolean()) {
+            return false;
+        }
+        long before = rewrites;
+        long findings = store.damage().findings();
+        long bytes = 0;
+        for (int i = 0;
+                i < runs.size() && fitsIntoStep(i, bytes) && store.damage().findings() == findings;
+                i++) {
+            LsnRange run = runs.get(i);
+            long oldBytes = bytesOf(run.from(), run.to());
+            bytes += oldBytes;
+            if (joiner.join(run)) {
+                rewritten("joined", run.from(), run.to(), oldBytes);
             }
         }
+        return rewrites > before;
     }
 
     /** Spares the entries that a member lacks, unless it is so far behind that a purge would not spare them either. */
@@ -86,30 +162,17 @@ public final class Cleaner {
         return Math.clamp(everywhere, applied - CatchingUp.PRESERVED_ENTRIES, applied);
     }
 
-    private List<Run> plan(LiveEntries live, long limit) throws WalException {
+    private List<Run> plan(List<MostlyDead> segments) {
         List<Run> runs = new ArrayList<>();
-        for (Part part : store.wal().sealedFiles().parts()) {
-            LsnRange lsns = part.lsns();
-            // Segments before the first live entry are trimmed.
-            if (part.isHole()
-                    || lsns.to() > limit
-                    || lsns.to() <= live.next(0)
-                    || store.damage().firstFrom(lsns.from()) < lsns.to()) {
-                continue;
-            }
-            long most = part.bytes() * MOST_LIVE_PERCENT / 100 - FILE_BYTES;
-            long liveBytes = liveBytes(lsns, live, most);
-            boolean worthwhile = liveBytes <= most;
-            if (worthwhile || part.bytes() < store.segmentBytes() / SMALL) {
-                Run run = new Run(
-                        lsns.from(), lsns.to(), part.bytes(), worthwhile ? liveBytes : part.bytes(), worthwhile);
-                runs.add(
-                        !runs.isEmpty() && fit(runs.getLast(), run)
-                                ? runs.removeLast().and(run)
-                                : run);
-            }
+        for (MostlyDead segment : segments) {
+            Part part = segment.part();
+            Run run = new Run(part.lsns().from(), part.lsns().to(), part.bytes(), segment.liveBytes());
+            runs.add(
+                    !runs.isEmpty() && fit(runs.getLast(), run)
+                            ? runs.removeLast().and(run)
+                            : run);
         }
-        return runs.stream().filter(Run::worthwhile).toList();
+        return runs;
     }
 
     private boolean fit(Run run, Run next) {
@@ -118,18 +181,7 @@ public final class Cleaner {
                 && next.to - run.from < Integer.MAX_VALUE;
     }
 
-    /** Stops counting above {@code most}. */
-    private long liveBytes(LsnRange lsns, LiveEntries live, long most) throws WalException {
-        long bytes = 0;
-        for (long next = live.next(lsns.from()); next < lsns.to() && bytes <= most; next = live.next(next + 1)) {
-            long index = next;
-            bytes += store.damage()
-                    .noticing(index, () -> store.wal().sealedFiles().bytesOf(index));
-        }
-        return bytes;
-    }
-
-    private void clean(Run run, LiveEntries live) throws IOException {
+    private void rewrite(Run run, OffsetRanges live) throws IOException {
         Wal wal = store.wal();
         OptionalLong end = wal.sealedFiles()
                 .replace(
@@ -145,9 +197,18 @@ public final class Cleaner {
                         },
                         null);
         if (end.isPresent()) {
-            long bytes = run.bytes - (wal.bytesBelow(run.to) - wal.bytesBelow(run.from));
-            freed.addAndGet(bytes);
-            LOG.info("node={} cleaned lsn={}..{} freed={}", store.division().getId(), run.from, run.to, bytes);
+            rewritten("cleaned", run.from, run.to, run.bytes);
         }
+    }
+
+    private void rewritten(String how, long from, long to, long oldBytes) {
+        long bytes = Math.max(0, oldBytes - bytesOf(from, to));
+        rewrites++;
+        freed.addAndGet(bytes);
+        LOG.info("node={} {} lsn={}..{} freed={}", store.division().getId(), how, from, to, bytes);
+    }
+
+    private long bytesOf(long from, long to) {
+        return store.wal().bytesBelow(to) - store.wal().bytesBelow(from);
     }
 }

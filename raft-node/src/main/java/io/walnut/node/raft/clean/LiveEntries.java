@@ -2,62 +2,96 @@ package io.walnut.node.raft.clean;
 
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
-import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.logs.LogIndex;
-import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.BitSet;
-import java.util.NavigableMap;
-import java.util.TreeMap;
-import java.util.function.BiConsumer;
+import java.util.List;
 
 /**
- * The entries that hold a live batch, and all from a floor on. Commands may be applied while the set is collected: a dead batch
- * never comes back, so the set includes everything that any later state needs. Takes about a bit per entry.
+ * The entries that hold a live batch, and all from a floor on. They are read from the index on demand, one window at a time, and
+ * take at most 512 KiB. Commands may be applied meanwhile: a dead batch never comes back, so an answer includes everything that any
+ * later state needs. It may lack what an earlier state or snapshot needs. For one thread.
  */
 public final class LiveEntries {
-    private static final int PAGE = 4096;
+    static final int WINDOW = 1 << 22;
 
-    private final NavigableMap<Long, BitSet> pages = new TreeMap<>();
+    /** Background work looks at about this many entries before other work gets its turn. */
+    private static final long STEP_ENTRIES = 2_000_000;
+
+    private static final int STEP_PARTS = 1_000;
+    private static final int SMALLEST_ENTRY_BYTES = 32;
+
+    private final ReplicatedState state;
     private final long floor;
+    private final OffsetRanges expected;
 
-    /** @param floor all entries before it must have been applied */
-    public LiveEntries(ReplicatedState state, long floor) {
-        if (state instanceof LogsState logs) {
-            this.floor = floor;
-            eachBatch(
-                    logs.index(),
-                    floor,
-                    (_, batch) -> pages.computeIfAbsent(batch.lsn() / PAGE, _ -> new BitSet())
-                            .set((int) (batch.lsn() % PAGE)));
-        } else {
-            this.floor = Math.min(floor, state.neededLsn());
-        }
+    private final BitSet window = new BitSet();
+    private long windowFrom;
+    private long windowTo;
+
+    /**
+     * Reads nothing yet.
+     *
+     * @param floor all entries before it must have been applied
+     * @param parts those that will be asked about, in order. Adjacent ones share a window
+     */
+    public LiveEntries(ReplicatedState state, long floor, List<Part> parts) {
+        this.state = state;
+        this.floor = state instanceof LogsState ? floor : Math.min(floor, state.neededLsn());
+        var ranges = new OffsetRanges.Builder();
+        parts.forEach(part -> ranges.add(part.lsns().from(), part.lsns().to()));
+        this.expected = ranges.build();
     }
 
-    /** Visits the live batches of the entries before {@code end}, log by log. Holds no lock for long. */
-    public static void eachBatch(LogIndex index, long end, BiConsumer<LogInfo, BatchLocation> visitor) {
-        for (long id : index.ids()) {
-            LogIndex.Span span = index.span(id, 0, PAGE).orElse(null);
-            while (span != null
-                    && !span.batches().isEmpty()
-                    && span.batches().getFirst().lsn() < end) {
-                LogInfo log = span.log();
-                span.batches().stream().filter(batch -> batch.lsn() < end).forEach(batch -> visitor.accept(log, batch));
-                span = index.span(id, span.batches().getLast().endOffset(), PAGE)
-                        .orElse(null);
+    /** Returns how many of these parts to look at in one step: at least one, if there is any. */
+    public static int stepSize(List<Part> parts) {
+        int count = 0;
+        for (long entries = 0; count < Math.min(parts.size(), STEP_PARTS) && entries < STEP_ENTRIES; count++) {
+            Part part = parts.get(count);
+            entries += Math.min(part.lsns().to() - part.lsns().from(), part.bytes() / SMALLEST_ENTRY_BYTES);
+        }
+        return count;
+    }
+
+    public boolean contains(long index) {
+        return next(index, index + 1) == index;
+    }
+
+    /** Returns the first entry of the set from {@code index} on. If there is none before {@code end}, returns at least that. */
+    public long next(long index, long end) {
+        if (!(state instanceof LogsState logs)) {
+            return Math.max(index, floor);
+        }
+        long at = index;
+        while (at < Math.min(end, floor)) {
+            if (at < windowFrom || at >= windowTo) {
+                load(logs.index(), at, Math.min(Math.min(at + WINDOW, floor), Math.max(end, expected.skip(at))));
             }
-        }
-    }
-
-    /** Returns the first entry of the set from {@code index} on. */
-    public long next(long index) {
-        for (var page : pages.tailMap(index / PAGE).entrySet()) {
-            long base = page.getKey() * PAGE;
-            int bit = page.getValue().nextSetBit((int) Math.max(0, index - base));
+            int bit = window.nextSetBit((int) (at - windowFrom));
             if (bit >= 0) {
-                return base + bit;
+                return windowFrom + bit;
             }
+            at = windowTo;
         }
-        return Math.max(index, floor);
+        return at;
+    }
+
+    private void load(LogIndex index, long from, long to) {
+        windowTo = windowFrom; // the window stays empty if the index cannot be read
+        window.clear();
+        index.eachBatch(from, to, (_, batch) -> window.set((int) (batch.lsn() - from)));
+        windowFrom = from;
+        windowTo = to;
+    }
+
+    /** Returns the entries of the set within a range. Unlike this object, the result does not follow later commands. */
+    OffsetRanges copy(LsnRange range) {
+        var entries = new OffsetRanges.Builder();
+        for (long index = next(range.from(), range.to()); index < range.to(); index = next(index + 1, range.to())) {
+            entries.add(index, index + 1);
+        }
+        return entries.build();
     }
 }

@@ -1,4 +1,4 @@
-/** Frees the space of dead entries that lie between live ones. See ADR 31. */
+/** Frees the space of dead entries that lie between live ones, and joins small segments. See ADR 31. */
 @NullMarked
 package io.walnut.node.raft.clean;
 

@@ -95,8 +95,7 @@ public final class Damage {
 
     /** Returns the first damaged entry from {@code index} on, or {@link Long#MAX_VALUE}. */
     public long firstFrom(long index) {
-        OffsetRanges later = entries.within(index, Long.MAX_VALUE);
-        return later.size() == 0 ? Long.MAX_VALUE : later.from(0);
+        return entries.next(index);
     }
 
     /** Returns a number that grows whenever new damage is found. */

@@ -6,6 +6,7 @@ import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.DroppedSegments;
 import io.walnut.wal.LsnRange;
+import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
@@ -36,11 +37,15 @@ final class Chores {
     private static final long LONGEST_RETRY = 30 * SECOND;
     private static final long SPARE_EVERY = 5 * SECOND;
     private static final long CLEAN_EVERY = 60 * SECOND;
+    private static final long REMEASURE_EVERY = TimeUnit.HOURS.toNanos(24);
+    private static final long SAVE_SCRUB_EVERY = 60 * SECOND;
     private static final long FIRST_SCRUB = TimeUnit.MINUTES.toNanos(10);
     private static final long SCRUB_EVERY = TimeUnit.HOURS.toNanos(24);
 
+    /** Between two steps of measuring segments, the cleaner rests this many times as long as the first one took. */
+    private static final int REST = 9;
+
     // In bytes per second.
-    private static final long SCRUB_RATE = 16 << 20;
     private static final long URGENT_SCRUB_RATE = 256 << 20;
     private static final long CLEAN_RATE = 32 << 20;
 
@@ -69,6 +74,7 @@ final class Chores {
     private final Damage damage;
     private final SnapshotFiles files;
     private final DroppedSegments dropped;
+    private final GapCheck gaps;
     private final Warnings warnings = new Warnings(Chores.class);
     private final long started = System.nanoTime();
     private @Nullable ScrubPass pass;
@@ -76,6 +82,13 @@ final class Chores {
     private boolean startsAlone;
     private boolean repairing;
     private boolean checkLinks;
+    private boolean checkingGaps;
+    private boolean hasNewFiles;
+    private boolean measuring;
+    private boolean cleaningAll;
+    /** The value of {@link Damage#uncheckedLogs} when the current check of gaps began. */
+    private long logsInCheck;
+
     private long retry = SECOND;
 
     // In nanoseconds since the start.
@@ -83,6 +96,9 @@ final class Chores {
     private long suspicionAt;
     private long repairAt;
     private long cleanAt = CLEAN_EVERY;
+    private long measureAt;
+    private long remeasureAt = REMEASURE_EVERY;
+    private long saveScrubAt;
     private long snapshotsAt;
     private long paidAt;
 
@@ -97,6 +113,7 @@ final class Chores {
         this.startsAlone = !damage.isRepairable();
         this.files = new SnapshotFiles(store.directory());
         this.dropped = new DroppedSegments(store.directory());
+        this.gaps = new GapCheck(store.wal(), store.state(), damage, store.directory());
         this.cleaner = new Cleaner(store, bytes -> pace(bytes, CLEAN_RATE));
         this.thread = Thread.ofPlatform()
                 .daemon()
@@ -133,10 +150,15 @@ final class Chores {
             attempt("clean its log", this::clean);
             attempt("take a snapshot", this::noteMembers);
             attempt("renew its snapshot", this::keepSnapshots);
-            if (!urgent && !repairing) {
+            if (!urgent && !repairing && !cleaningAll && !checkingGaps) {
                 answered = request;
             }
-            if (pass == null && !repairing && !isBusy() && tried == damage.findings() && !stopped.isDone()) {
+            if (pass == null
+                    && !repairing
+                    && !checkingGaps
+                    && !isBusy()
+                    && tried == damage.findings()
+                    && !stopped.isDone()) {
                 LockSupport.parkNanos(SECOND);
             }
         }
@@ -159,13 +181,23 @@ final class Chores {
 
     /** Waits until the state of an installed snapshot is loaded, which says what is live. */
     private void checkGaps() throws IOException {
+        boolean continues = checkingGaps;
+        checkingGaps = false;
         long logs = damage.uncheckedLogs().get();
-        if (logs > 0 && store.applied() >= store.snapshotIndex()) {
-            ScrubPass.findMissing(store);
+        if (store.applied() < store.snapshotIndex() || !(continues || hasNewFiles || logs > 0)) {
+            return;
+        }
+        if (!continues) {
+            hasNewFiles = false;
+            logsInCheck = logs;
+            gaps.begin(store.applied());
+        }
+        checkingGaps = gaps.step(store.floor());
+        if (!checkingGaps && logsInCheck > 0) {
             if (files.haveOldLinks()) {
                 store.snapshots().outdate();
             }
-            damage.uncheckedLogs().addAndGet(-logs);
+            damage.uncheckedLogs().addAndGet(-logsInCheck);
         }
     }
 
@@ -195,30 +227,46 @@ final class Chores {
 
     private void scrub() throws IOException {
         // A follower waits for this segment, and a whole pass may take hours.
-        damage.takeSuspectedEntry().ifPresent(index -> ScrubPass.verifySegmentOf(store, index));
+        damage.takeSuspectedEntry().ifPresent(index -> ScrubPass.verifySegmentOf(store.wal(), damage, index));
         boolean wanted = scrubAsked.getAndSet(false) || (!urgent && now() >= suspicionAt && damage.takeSuspicion());
         if (wanted || (pass == null && now() >= scrubAt)) {
             scrubAt = now() + SCRUB_EVERY;
             if (wanted) {
                 store.wal().roll();
             }
-            pass = new ScrubPass(store);
+            pass = wanted
+                    ? ScrubPass.fromStart(store.wal(), damage, store.directory())
+                    : ScrubPass.resume(store.wal(), damage, store.directory());
             urgent = wanted;
         }
-        if (pass != null
-                && !pass.step(bytes -> {
-                    scrubbed.addAndGet(bytes);
-                    pace(bytes, urgent || tried != damage.findings() ? URGENT_SCRUB_RATE : SCRUB_RATE);
-                })) {
+        if (pass != null) {
+            scrubStep(pass);
+        }
+    }
+
+    private void scrubStep(ScrubPass current) throws IOException {
+        Part verified = current.step(bytes -> {
+            scrubbed.addAndGet(bytes);
+            pace(bytes, urgent || tried != damage.findings() ? URGENT_SCRUB_RATE : current.bytesPerSecond());
+        });
+        if (verified == null) {
             pass = null;
             urgent = false;
             suspicionAt = now() + LONGEST_RETRY;
             repairAt = 0;
             recheckSnapshots();
-            ScrubPass.findMissing(store);
             if (!files.areGood()) {
                 renewSnapshot();
             }
+            return;
+        }
+        if (verified.hasGaps()) {
+            gaps.check(verified, store.floor());
+        }
+        // An urgent pass begins at the start. If it is interrupted, the regular one continues where it was.
+        if (!urgent && now() >= saveScrubAt) {
+            saveScrubAt = now() + SAVE_SCRUB_EVERY;
+            current.savePosition();
         }
     }
 
@@ -268,18 +316,45 @@ final class Chores {
     }
 
     private void clean() throws IOException {
-        boolean wanted = cleaningAsked.getAndSet(false);
-        if (wanted || now() >= cleanAt) {
-            long freed = cleaner.freedBytes();
-            try {
-                cleaner.run(wanted ? 1 : store.segmentBytes(), this::allKnowGaps);
-            } finally {
-                cleanAt = now() + CLEAN_EVERY;
-                if (cleaner.freedBytes() != freed) {
-                    recheckSnapshots();
+        boolean requested = cleaningAsked.getAndSet(false);
+        if (requested || now() >= remeasureAt) {
+            remeasureAt = now() + REMEASURE_EVERY;
+            cleaner.remeasureAll();
+        }
+        boolean all = requested || cleaningAll;
+        boolean due = all || now() >= cleanAt;
+        boolean more = false;
+        long rewrites = cleaner.rewrites();
+        try {
+            if (due || (measuring && now() >= measureAt)) {
+                measure();
+            }
+            if (all && measuring) {
+                more = true;
+            } else if (due) {
+                more = cleaner.clean(all ? 1 : store.segmentBytes(), this::allKnowGaps);
+                more |= cleaner.join(this::allKnowGaps);
+            }
+        } finally {
+            cleaningAll = all && more;
+            if (due) {
+                cleanAt = more ? now() : now() + CLEAN_EVERY;
+            }
+            if (cleaner.rewrites() != rewrites) {
+                recheckSnapshots();
+                hasNewFiles = true;
+                if (pass != null) {
+                    pass.segmentsChanged();
                 }
             }
         }
+    }
+
+    private void measure() throws IOException {
+        long begin = now();
+        measuring = false; // after a failure, the next attempt waits for the cleaner's turn
+        measuring = cleaner.measure();
+        measureAt = now() + REST * (now() - begin);
     }
 
     /** An older version does not start on a snapshot with cleaned segments. */

@@ -70,7 +70,12 @@ final class RepairRound {
         this.accepted = accepted;
         this.awaited = awaited;
         this.floor = store.floor();
-        this.needed = new LiveEntries(store.state(), floor);
+        this.needed = new LiveEntries(
+                store.state(),
+                floor,
+                store.wal().sealedFiles().parts().stream()
+                        .filter(this::hasDamage)
+                        .toList());
     }
 
     Result run() throws IOException {
@@ -82,7 +87,7 @@ final class RepairRound {
             store.wal().roll();
         }
         for (Part part : files.parts()) {
-            if (damage.firstFrom(part.lsns().from()) < part.lsns().to()) {
+            if (hasDamage(part)) {
                 repair(part);
             }
         }
@@ -99,6 +104,10 @@ final class RepairRound {
         return new Result(lost, repaired, changed, rewriting, answered);
     }
 
+    private boolean hasDamage(Part part) {
+        return damage.firstFrom(part.lsns().from()) < part.lsns().to();
+    }
+
     /**
      * Rewrites the segment if that gains an entry, or if it has damaged bytes. That does not wait for silent members, because no follower
      * takes a snapshot with a damaged file.
@@ -112,9 +121,9 @@ final class RepairRound {
         long gaps = 0;
         boolean unreadable = false;
         for (int range = 0; range < suspects.size(); range++) {
-            for (long index = needed.next(suspects.from(range));
+            for (long index = needed.next(suspects.from(range), suspects.to(range));
                     index < suspects.to(range);
-                    index = needed.next(index + 1)) {
+                    index = needed.next(index + 1, suspects.to(range))) {
                 try {
                     if (store.wal().read(index).tag() == EntryTag.ACCEPTED_LOSS) {
                         cannotSend(index);
@@ -258,8 +267,10 @@ final class RepairRound {
                 try {
                     return store.wal().read(index);
                 } catch (WalGapException e) {
-                    if (needed.next(index) > index) {
-                        index = Math.min(needed.next(index), e.gap().lsns().to()) - 1;
+                    long gapEnd = Math.min(e.gap().lsns().to(), lsns.to());
+                    long next = needed.next(index, gapEnd);
+                    if (next > index) {
+                        index = Math.min(next, gapEnd) - 1;
                         continue;
                     }
                 } catch (WalIoException e) {
@@ -267,7 +278,7 @@ final class RepairRound {
                 } catch (WalCorruptException e) {
                     LOG.debug("entry {} must be fetched", index, e);
                 }
-                if (needed.next(index) > index) {
+                if (!needed.contains(index)) {
                     continue;
                 }
                 WalRecord copy = substitute(fetch, index);

@@ -1,84 +1,108 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.clean.LiveEntries;
-import io.walnut.node.raft.clean.MemberStore;
-import io.walnut.wal.LsnRange;
+import io.walnut.node.raft.log.Damage;
 import io.walnut.wal.SealedFiles.Part;
-import io.walnut.wal.WalCorruptException;
-import io.walnut.wal.WalException;
-import io.walnut.wal.WalGapException;
-import io.walnut.wal.WalIoException;
-import io.walnut.wal.WalRangeException;
-import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.Wal;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
 
-/** Verifies the segments that were sealed when it began, one at a time. For one thread. */
+/**
+ * Verifies the segments that were sealed when it began, one at a time and in order. The file {@code scrubbed} holds the LSN that an
+ * unfinished pass has reached, so that a node which restarts often still verifies everything. For one thread.
+ */
 final class ScrubPass {
-    /** The frame of a gap is shorter than that of any entry, unless it is the last of its file and padded. */
-    private static final int GAP_BYTES = 48;
+    private static final String FILE_NAME = "scrubbed";
 
-    private final MemberStore store;
-    private final Iterator<Part> parts;
+    /** A pass takes no longer than this, unless that needs more than the highest rate. */
+    private static final Duration TARGET = Duration.ofDays(3);
 
-    ScrubPass(MemberStore store) {
-        this.store = store;
-        this.parts = store.wal().sealedFiles().parts().iterator();
+    // In bytes per second.
+    private static final long LOWEST_RATE = 16 << 20;
+    private static final long HIGHEST_RATE = 128 << 20;
+
+    private final Wal wal;
+    private final Damage damage;
+    private final ProgressFile file;
+    private final long end;
+    private final long rate;
+    private Iterator<Part> parts;
+
+    /** Everything before this LSN has been verified. */
+    private long position;
+
+    private ScrubPass(Wal wal, Damage damage, Path directory) {
+        this.wal = wal;
+        this.damage = damage;
+        this.file = new ProgressFile(directory.resolve(FILE_NAME));
+        List<Part> all = wal.sealedFiles().parts();
+        this.parts = all.iterator();
+        this.end = all.isEmpty() ? 0 : all.getLast().lsns().to();
+        this.rate = bytesPerSecond(all.stream().mapToLong(Part::bytes).sum());
     }
 
-    /** Verifies the next segment. Returns false if there is none. */
-    boolean step(IntConsumer pace) {
-        if (!parts.hasNext()) {
-            return false;
+    static ScrubPass fromStart(Wal wal, Damage damage, Path directory) {
+        return new ScrubPass(wal, damage, directory);
+    }
+
+    /** Continues the pass that a restart has interrupted, or begins a new one. */
+    static ScrubPass resume(Wal wal, Damage damage, Path directory) {
+        ScrubPass pass = new ScrubPass(wal, damage, directory);
+        long[] saved = pass.file.read();
+        if (saved.length == 1 && saved[0] < pass.end) {
+            pass.position = saved[0];
         }
-        verify(store, parts.next(), pace);
-        return true;
+        return pass;
+    }
+
+    static long bytesPerSecond(long walBytes) {
+        return Math.clamp(Math.ceilDiv(walBytes, TARGET.toSeconds()), LOWEST_RATE, HIGHEST_RATE);
+    }
+
+    /** Returns the rate at which this pass should read. */
+    long bytesPerSecond() {
+        return rate;
+    }
+
+    /** Verifies the next segment and returns it. Returns null if the pass is complete. */
+    @Nullable
+    Part step(IntConsumer pace) {
+        while (position < end && parts.hasNext()) {
+            Part part = parts.next();
+            if (part.lsns().to() > position) {
+                verify(wal, damage, part, pace);
+                position = part.lsns().to();
+                return part;
+            }
+        }
+        file.write();
+        return null;
+    }
+
+    void savePosition() {
+        file.write(position);
+    }
+
+    /** To be called after segments were joined. Otherwise the new file would be read once for each old one. */
+    void segmentsChanged() {
+        parts = wal.sealedFiles().parts().iterator();
     }
 
     /** Verifies the sealed segment that has an entry, at full speed. */
-    static void verifySegmentOf(MemberStore store, long index) {
-        for (Part part : store.wal().sealedFiles().parts()) {
+    static void verifySegmentOf(Wal wal, Damage damage, long index) {
+        for (Part part : wal.sealedFiles().parts()) {
             if (part.lsns().from() <= index && index < part.lsns().to()) {
-                verify(store, part, _ -> {});
+                verify(wal, damage, part, _ -> {});
             }
         }
     }
 
-    private static void verify(MemberStore store, Part part, IntConsumer pace) {
-        store.wal()
-                .sealedFiles()
+    private static void verify(Wal wal, Damage damage, Part part, IntConsumer pace) {
+        wal.sealedFiles()
                 .verify(part, pace)
-                .forEach(range -> store.damage().found(range, "the scrub has found wrong or unreadable bytes"));
-    }
-
-    /** Finds live entries that a repair has left out, here or at the member whose snapshot this one has. Checksums do not show them. */
-    static void findMissing(MemberStore store) throws WalException {
-        List<Part> gapped =
-                store.wal().sealedFiles().parts().stream().filter(Part::hasGaps).toList();
-        if (gapped.isEmpty()) {
-            return;
-        }
-        LiveEntries needed = new LiveEntries(store.state(), store.floor());
-        for (Part part : gapped) {
-            long lastFrame = -1;
-            for (long index = needed.next(part.lsns().from());
-                    index < part.lsns().to();
-                    index = needed.next(index + 1)) {
-                try {
-                    lastFrame = lastFrame < 0
-                            ? store.wal().sealedFiles().bytesOf(part.lsns().to() - 1)
-                            : lastFrame;
-                    long bytes = store.wal().sealedFiles().bytesOf(index);
-                    if (bytes == GAP_BYTES || bytes == lastFrame) {
-                        long _ = store.wal().tag(index);
-                    }
-                } catch (WalGapException | WalCorruptException | WalIoException e) {
-                    store.damage().found(new LsnRange(index, index + 1), "the entry is needed and cannot be read");
-                } catch (WalTrimmedException | WalRangeException e) {
-                    // It has left the log meanwhile.
-                }
-            }
-        }
+                .forEach(range -> damage.found(range, "the scrub has found wrong or unreadable bytes"));
     }
 }

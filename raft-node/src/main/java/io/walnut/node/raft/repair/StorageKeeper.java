@@ -1,6 +1,5 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.clean.LiveEntries;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.WalRaftLog;
@@ -136,7 +135,7 @@ public final class StorageKeeper {
                         now.cleaner.freedBytes());
     }
 
-    /** Returns the first damaged places. If there are any, this looks at every live batch. */
+    /** Returns the first damaged places. */
     public List<Place> places() {
         MemberStore store = running().store;
         OffsetRanges damaged = damage.entries();
@@ -144,19 +143,7 @@ public final class StorageKeeper {
         long applied = store.applied();
         List<Place> places = new ArrayList<>();
         if (damaged.size() > 0 && store.state() instanceof LogsState logs) {
-            LiveEntries.eachBatch(logs.index(), applied + 1, (log, batch) -> {
-                long index = batch.lsn();
-                if (damaged.skip(index) > index) {
-                    add(
-                            new Place(
-                                    new LsnRange(index, index + 1),
-                                    log.name(),
-                                    Math.max(log.startOffset(), batch.baseOffset()),
-                                    batch.endOffset(),
-                                    lost.skip(index) > index),
-                            places);
-                }
-            });
+            places.addAll(DamagedRecords.find(logs.index(), damaged.within(0, applied + 1), lost, MOST_PLACES));
         }
         OffsetRanges later = damaged.within(applied + 1, Long.MAX_VALUE);
         for (int i = 0; i < later.size() && places.size() < MOST_PLACES; i++) {
@@ -168,22 +155,6 @@ public final class StorageKeeper {
                     lost.within(later.from(i), later.to(i)).size() > 0));
         }
         return places;
-    }
-
-    private static void add(Place next, List<Place> places) {
-        Place last = places.isEmpty() ? null : places.getLast();
-        if (last != null && last.log.equals(next.log) && last.toOffset == next.fromOffset && last.lost == next.lost) {
-            places.set(
-                    places.size() - 1,
-                    new Place(
-                            new LsnRange(last.entries.from(), next.entries.to()),
-                            last.log,
-                            last.fromOffset,
-                            next.toOffset,
-                            last.lost));
-        } else if (places.size() < MOST_PLACES) {
-            places.add(next);
-        }
     }
 
     /** Ends the work. To be called before the log is closed. */

@@ -1,0 +1,63 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.repair.StorageKeeper.Place;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+
+/** Finds the records of named logs that lie in damaged entries. Reads only the parts of the index around those entries. */
+final class DamagedRecords {
+    /** Damaged ranges within so many entries are looked up together. */
+    private static final long NEAR = 1_000_000;
+
+    private record Start(long logId, long offset) {}
+
+    private final NavigableMap<Start, Place> places =
+            new TreeMap<>(Comparator.comparingLong(Start::logId).thenComparingLong(Start::offset));
+    private final int limit;
+
+    private DamagedRecords(int limit) {
+        this.limit = limit;
+    }
+
+    /** Returns up to {@code limit} places, sorted by log and offset. */
+    static List<Place> find(LogIndex index, OffsetRanges damaged, OffsetRanges lost, int limit) {
+        DamagedRecords found = new DamagedRecords(limit);
+        for (long from = damaged.next(0); from < Long.MAX_VALUE; ) {
+            OffsetRanges near = damaged.within(from, Math.max(from + NEAR, damaged.skip(from)));
+            long to = near.to(near.size() - 1);
+            index.eachBatch(from, to, (log, batch) -> {
+                if (near.skip(batch.lsn()) > batch.lsn()) {
+                    found.add(log, batch, lost.skip(batch.lsn()) > batch.lsn());
+                }
+            });
+            from = damaged.next(to);
+        }
+        return List.copyOf(found.places.values());
+    }
+
+    /** The batches of one log arrive in order, so a batch can only extend the place before it. */
+    private void add(LogInfo log, BatchLocation batch, boolean lost) {
+        long from = Math.max(log.startOffset(), batch.baseOffset());
+        Start start = new Start(log.id(), from);
+        Map.Entry<Start, Place> before = places.lowerEntry(start);
+        if (before != null
+                && before.getKey().logId == log.id()
+                && before.getValue().toOffset() == from
+                && before.getValue().lost() == lost) {
+            Place last = before.getValue();
+            LsnRange entries = new LsnRange(last.entries().from(), batch.lsn() + 1);
+            places.put(before.getKey(), new Place(entries, log.name(), last.fromOffset(), batch.endOffset(), lost));
+        } else if (places.size() < limit && from < batch.endOffset()) {
+            LsnRange entry = new LsnRange(batch.lsn(), batch.lsn() + 1);
+            places.put(start, new Place(entry, log.name(), from, batch.endOffset(), lost));
+        }
+    }
+}
