@@ -249,7 +249,9 @@ public final class Node implements AutoCloseable {
                 .withSegmentBytes(config.segmentBytes())
                 .withOpenSegments(config.openSegments())
                 .withSnapshots(new RaftOptions.Snapshots(
-                        config.snapshot().everyBytes(), config.snapshot().every()));
+                        config.snapshot().everyBytes(),
+                        config.snapshot().every(),
+                        config.snapshot().heapBatches()));
     }
 
     /** Returns the current health of this node. Never waits for the disk. */

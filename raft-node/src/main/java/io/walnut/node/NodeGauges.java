@@ -13,6 +13,7 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.HeapGuard;
 import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.IndexMaintenance;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -118,6 +119,22 @@ final class NodeGauges {
                 Metric.WALNUT_WAL_REPAIRED_ENTRIES,
                 () -> group.storage().progress().repairedEntries());
         metrics.gauge(Metric.WALNUT_RAFT_SNAPSHOT_INDEX, () -> group.status().snapshotIndex());
+        metrics.series(
+                Metric.WALNUT_SNAPSHOT_PAUSE_SECONDS,
+                () -> group.snapshotPause().stream()
+                        .map(pause -> Sample.of(pause.toNanos() / 1e9))
+                        .toList());
+        metrics.gauge(
+                Metric.WALNUT_INDEX_HEAP_BATCHES,
+                () -> group.logs().pages().index().batchesInHeap());
+        metrics.gauge(
+                Metric.WALNUT_INDEX_FILES, () -> group.logs().pages().index().fileCount());
+        metrics.gauge(
+                Metric.WALNUT_INDEX_SIZE_BYTES,
+                () -> group.logs()
+                        .indexFiles()
+                        .map(IndexMaintenance::bytesOnDisk)
+                        .orElse(0L));
         metrics.series(
                 Metric.WALNUT_SNAPSHOT_SIZE_BYTES,
                 () -> figures.snapshot().stream()

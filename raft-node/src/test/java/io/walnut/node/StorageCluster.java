@@ -9,8 +9,10 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.logs.IndexMaintenance;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -37,6 +39,9 @@ final class StorageCluster implements AutoCloseable {
     final Walnut walnut;
     private final Path directory;
     private final Map<Integer, Node> running = new HashMap<>();
+
+    /** For the nodes that are started from now on. */
+    long heapBatches = IndexMaintenance.HEAP_BATCHES;
 
     record Ran(int exitCode, String output) {}
 
@@ -68,6 +73,10 @@ final class StorageCluster implements AutoCloseable {
                             members.config(n, "test", directory.resolve("n" + n)),
                             options -> options.withMaxEntryBytes(128 << 10)
                                     .withSegmentBytes(256 << 10)
+                                    .withSnapshots(new RaftOptions.Snapshots(
+                                            options.snapshots().everyBytes(),
+                                            options.snapshots().every(),
+                                            heapBatches))
                                     .withElectionTimeout(Duration.ofSeconds(3)),
                             failure -> {
                                 throw new AssertionError(failure);

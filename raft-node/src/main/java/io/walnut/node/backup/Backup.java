@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.wal.UnsupportedVersionException;
+import io.walnut.wal.logs.IndexMaintenance;
 import java.io.IOException;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -15,17 +16,17 @@ import java.util.regex.Pattern;
  *
  * @param history tells clusters with the same id apart; empty if the cluster has none yet
  * @param completeMs it has all that was acknowledged before this time
- * @param files the image, then the segments in order
+ * @param files the image, the segments in order, and the index files
  */
 record Backup(String id, String cluster, String history, String node, long completeMs, List<Stored> files) {
-    private static final int VERSION = 1;
+    private static final int VERSION = 2;
     private static final Pattern FORM = Pattern.compile("(?s)walnut-backup ([1-9]\\d{0,8}) (\\S*)\n(.*)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
      * One file.
      *
-     * @param toLsn exclusive; 0 for the image
+     * @param toLsn exclusive; 0 unless the file is a segment
      * @param blocks the hashes of its parts, in order
      */
     record Stored(SnapshotFile file, long fromLsn, long toLsn, List<String> blocks) {
@@ -46,6 +47,14 @@ record Backup(String id, String cluster, String history, String node, long compl
         return history.isEmpty() || history.equals(laterHistory);
     }
 
+    List<Stored> segments() {
+        return files.stream().skip(1).filter(stored -> !isIndexFile(stored)).toList();
+    }
+
+    private static boolean isIndexFile(Stored stored) {
+        return IndexMaintenance.isFileName(stored.file.name());
+    }
+
     long bytes() {
         return files.stream().mapToLong(stored -> stored.file.bytes()).sum();
     }
@@ -59,7 +68,8 @@ record Backup(String id, String cluster, String history, String node, long compl
 
     byte[] encode() throws IOException {
         String json = JSON.writeValueAsString(this) + "\n";
-        return ("walnut-backup " + VERSION + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
+        int version = files.stream().anyMatch(Backup::isIndexFile) ? VERSION : 1; // older programs can read the others
+        return ("walnut-backup " + version + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
     }
 
     static Backup decode(BackupId id, byte[] bytes) throws IOException {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -96,6 +97,12 @@ final class BackupRun implements AutoCloseable {
                     .filter(one -> needed.contains(one.file().name()))
                     .map(one -> new LsnRange(one.fromLsn(), one.toLsn()))
                     .toList());
+            if (!files.stream()
+                    .map(SnapshotFile::name)
+                    .collect(Collectors.toSet())
+                    .containsAll(image.indexFiles())) {
+                throw new WalCorruptException("the snapshot at index " + image.index() + " lacks an index file");
+            }
             Backup backup = new Backup(
                     new BackupId(snapshot.time(), snapshot.index()).toString(),
                     snapshot.cluster(),

@@ -79,7 +79,7 @@ public final class Restore implements AutoCloseable {
     private void load(Backup backup, RestoredMember member, Path directory) throws IOException, InterruptedException {
         Set<String> needed = Set.copyOf(SnapshotImage.readHeader(
                         archive.fetch(backup.files().subList(0, 1), directory).getFirst())
-                .segments());
+                .files());
         var _ = archive.fetch(
                 backup.files().stream()
                         .filter(stored -> needed.contains(stored.file().name()))
@@ -102,7 +102,7 @@ public final class Restore implements AutoCloseable {
     private void adopt(Backup backup, long first, long last, Wal entries, Path scratch)
             throws IOException, InterruptedException {
         List<Backup.Stored> segments = new ArrayList<>();
-        for (Backup.Stored stored : backup.files().stream().skip(1).toList()) {
+        for (Backup.Stored stored : backup.segments()) {
             if (stored.fromLsn() <= first) {
                 segments.clear();
             }

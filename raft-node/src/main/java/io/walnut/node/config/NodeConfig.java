@@ -88,8 +88,13 @@ public record NodeConfig(
      *
      * @param everyBytes number of applied bytes
      * @param every time, if anything was applied
+     * @param heapBatches number of batches from which their index is moved from the heap into a file
      */
-    public record Snapshot(long everyBytes, Duration every) {}
+    public record Snapshot(long everyBytes, Duration every, long heapBatches) {
+        public Snapshot(long everyBytes, Duration every) {
+            this(everyBytes, every, Settings.DEFAULT_HEAP_BATCHES);
+        }
+    }
 
     /** What one client may ask of this node per second; 0 for no limit. */
     public record ClientQuota(long bytes, long requests) {
@@ -143,7 +148,10 @@ public record NodeConfig(
                         get(values, Settings.IN_FLIGHT_SIZE)),
                 new Heap(get(values, Settings.HEAP_PERCENT), get(values, Settings.PRODUCER_IDLE_TIME)),
                 new Append(get(values, Settings.IN_FLIGHT_ENTRIES), get(values, Settings.APPEND_TIMEOUT)),
-                new Snapshot(get(values, Settings.SNAPSHOT_BYTES), get(values, Settings.SNAPSHOT_EVERY)),
+                new Snapshot(
+                        get(values, Settings.SNAPSHOT_BYTES),
+                        get(values, Settings.SNAPSHOT_EVERY),
+                        get(values, Settings.HEAP_BATCHES)),
                 get(values, Settings.ELECTION_TIMEOUT),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
                 SecurityConfig.of(values),

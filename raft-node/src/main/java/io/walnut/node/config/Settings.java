@@ -104,6 +104,12 @@ final class Settings {
             "10m",
             duration(Duration.ofSeconds(1), Duration.ofDays(7)),
             "time after which a snapshot is taken if anything was applied");
+    static final int DEFAULT_HEAP_BATCHES = 500_000;
+    static final Setting<Integer> HEAP_BATCHES = new Setting<>(
+            "index.heap-batches",
+            String.valueOf(DEFAULT_HEAP_BATCHES),
+            integer(10, 1_000_000_000),
+            "batches after which their index is moved from the heap into a file");
     static final Setting<Duration> ELECTION_TIMEOUT = new Setting<>(
             "raft.election-timeout",
             "500ms",
@@ -217,6 +223,7 @@ final class Settings {
             APPEND_TIMEOUT,
             SNAPSHOT_BYTES,
             SNAPSHOT_EVERY,
+            HEAP_BATCHES,
             ELECTION_TIMEOUT,
             CLIENT_BYTES,
             CLIENT_REQUESTS,

@@ -9,9 +9,11 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -47,9 +49,9 @@ public final class Pages {
         private static final long serialVersionUID = 1L;
         public final long endOffset;
 
-        UnreadableException(BatchLocation batch, IOException cause) {
+        UnreadableException(long endOffset, IOException cause) {
             super(cause.getMessage(), cause);
-            this.endOffset = batch.endOffset();
+            this.endOffset = endOffset;
         }
     }
 
@@ -65,7 +67,7 @@ public final class Pages {
 
     /** Reads a page. Empty if the log is gone, or the first offset was trimmed. */
     public Optional<Page> read(long logId, Query query) throws UnreadableException {
-        LogIndex.Span span = index().span(logId, query.fromOffset, MOST_BATCHES).orElse(null);
+        LogIndex.Span span = span(logId, query).orElse(null);
         if (span == null || query.fromOffset < span.log().startOffset()) {
             return Optional.empty();
         }
@@ -111,7 +113,7 @@ public final class Pages {
                 if (next > query.fromOffset) {
                     break; // the reader gets what lies before it
                 }
-                throw new UnreadableException(batch, e);
+                throw new UnreadableException(batch.endOffset(), e);
             }
             for (Run run : parts) {
                 runs.add(run);
@@ -120,6 +122,25 @@ public final class Pages {
             next = removed.skip(next);
         }
         return Optional.of(new Page(runs, removed.within(query.fromOffset, next), next));
+    }
+
+    private Optional<LogIndex.Span> span(long logId, Query query) throws UnreadableException {
+        // Each batch has a record. One more, because the first batch may have none left at or after the offset.
+        long records =
+                Math.min(query.toOffset - query.fromOffset, query.filter == null ? query.maxRecords : MOST_BATCHES);
+        int batches = Math.clamp(records, 1, MOST_BATCHES - 1) + 1;
+        LogIndex current = index();
+        try {
+            return current.span(logId, query.fromOffset, batches);
+        } catch (UncheckedIOException e) {
+            if (!index().equals(current)) { // a snapshot was installed
+                return span(logId, query);
+            }
+            if (batches > 2) { // the reader gets what lies before the damage
+                return span(logId, new Query(query.fromOffset, query.toOffset, (batches - 1) / 2, 0, null));
+            }
+            throw new UnreadableException(query.fromOffset + 1, Objects.requireNonNull(e.getCause()));
+        }
     }
 
     /** Adds the runs of wanted records of a batch to {@code parts}, from an offset on. Returns the offset at which it stopped. */

@@ -103,6 +103,13 @@ public enum Metric {
     WALNUT_RAFT_SNAPSHOT_INDEX(STORAGE, GAUGE, "Last entry in the latest snapshot, or -1."),
     WALNUT_SNAPSHOT_AGE_SECONDS(
             STORAGE, GAUGE, "Time since the latest snapshot was taken or received. Absent until there is one."),
+    WALNUT_SNAPSHOT_PAUSE_SECONDS(
+            STORAGE,
+            GAUGE,
+            "Time for which the last snapshot held up applying. Absent until this process has taken one."),
+    WALNUT_INDEX_HEAP_BATCHES(STORAGE, GAUGE, "Batches whose locations are in the heap, at about 8 bytes each."),
+    WALNUT_INDEX_FILES(STORAGE, GAUGE, "Index files with the locations of all other batches."),
+    WALNUT_INDEX_SIZE_BYTES(STORAGE, GAUGE, "Size of the index files and their copies."),
     WALNUT_SNAPSHOT_SIZE_BYTES(
             STORAGE,
             GAUGE,

@@ -143,6 +143,11 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     }
 
     @Override
+    public long snapshotCostBytes() {
+        return store.costBytes();
+    }
+
+    @Override
     public long neededLsn() {
         return stateMachine.neededLsn();
     }

@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import io.walnut.node.logs.Pages;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.logs.CursorState;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
@@ -47,6 +48,16 @@ public final class LogView {
     /** Returns the version of the state, which says which commands all members know. */
     public int version() {
         return state.index().version();
+    }
+
+    /** See {@link LogsState#needsIndexFiles}. */
+    public boolean needsIndexFiles() {
+        return state.needsIndexFiles();
+    }
+
+    /** Returns what keeps the index files, if there can be any. */
+    public Optional<IndexMaintenance> indexFiles() {
+        return state.maintenance();
     }
 
     /** Returns a reader of the records of logs. */

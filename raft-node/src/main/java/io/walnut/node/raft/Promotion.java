@@ -99,9 +99,9 @@ public final class Promotion {
     private static void snapshot(Path group, RaftOptions to) throws IOException {
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();
-        LogsState state = new LogsState();
-        Optional<SnapshotImage> latest = snapshots.loadLatest(state);
-        try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
+        try (LogsState state = new LogsState(group, to.snapshots().heapBatches());
+                Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
+            Optional<SnapshotImage> latest = snapshots.loadLatest(state);
             long last = wal.endLsn() - 1;
             for (long lsn = latest.map(SnapshotImage::index).orElse(-1L) + 1; lsn < last; lsn++) {
                 Optional<ByteBuffer> command = EntryBytes.command(wal.read(lsn).payload());

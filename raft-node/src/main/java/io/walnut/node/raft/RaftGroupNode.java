@@ -71,6 +71,8 @@ public final class RaftGroupNode implements AutoCloseable {
     /** Null if a test has put another state behind the group. */
     private volatile @Nullable LogView logs;
 
+    private volatile @Nullable IndexThread indexThread;
+
     RaftGroupNode(
             RaftOptions options,
             RaftServer server,
@@ -114,9 +116,22 @@ public final class RaftGroupNode implements AutoCloseable {
      * @throws IOException if the log cannot be recovered, the directory is in use or the port is taken
      */
     public static RaftGroupNode start(RaftOptions options, Consumer<Throwable> onFailure) throws IOException {
-        LogsState logs = new LogsState();
-        RaftGroupNode node = start(options, logs, onFailure);
+        LogsState logs = new LogsState(
+                options.directory().resolve(options.groupId().toString()),
+                options.snapshots().heapBatches());
+        RaftGroupNode node;
+        try {
+            node = start(options, logs, onFailure);
+        } catch (IOException | RuntimeException | Error e) {
+            try (logs) {
+                throw e;
+            }
+        }
         node.logs = new LogView(logs, node.stateMachine);
+        var index = new IndexThread(
+                options.nodeId(), logs, node.stateMachine.getStateMachineStorage(), node::freeDiskBytes);
+        node.indexThread = index;
+        index.start();
         return node;
     }
 
@@ -384,8 +399,15 @@ public final class RaftGroupNode implements AutoCloseable {
 
             storage().stop();
             timer.shutdownNow();
-            server.close();
+            try (var _ = indexThread) {
+                server.close();
+            }
         }
+    }
+
+    /** Returns for how long the last snapshot has held up applying, if one was taken since the start. */
+    public Optional<Duration> snapshotPause() {
+        return stateMachine.snapshotPause();
     }
 
     // ---- for the timers, and for tests

@@ -6,6 +6,7 @@ import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.security.Guard;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.WalOptions;
+import io.walnut.wal.logs.IndexMaintenance;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -68,11 +69,17 @@ public record RaftOptions(
      *
      * @param everyBytes the total size of the commands applied since the last snapshot
      * @param every the time since the last snapshot
+     * @param heapBatches the number of batches from which their index is moved from the heap, and so from the images of snapshots,
+     *     into a file
      */
-    public record Snapshots(long everyBytes, Duration every) {
+    public record Snapshots(long everyBytes, Duration every, long heapBatches) {
+        public Snapshots(long everyBytes, Duration every) {
+            this(everyBytes, every, IndexMaintenance.HEAP_BATCHES);
+        }
+
         public Snapshots {
-            if (everyBytes < 1 || !every.isPositive()) {
-                throw new IllegalArgumentException("snapshots: everyBytes and every must be positive");
+            if (everyBytes < 1 || !every.isPositive() || heapBatches < 1) {
+                throw new IllegalArgumentException("snapshots: everyBytes, every and heapBatches must be positive");
             }
         }
     }

@@ -24,18 +24,21 @@ import org.apache.ratis.util.SizeInBytes;
  * {@link Promotion}. It must not be where a node can find it before {@link #finish} has returned. Not thread-safe.
  */
 public final class RestoredMember implements AutoCloseable {
+    private static final int MAINTAIN_EVERY = 1024;
+
     private final RaftOptions member;
     private final Path group;
     private final Wal wal;
-    private final LogsState state = new LogsState();
+    private final LogsState state;
 
     public RestoredMember(RaftOptions member) throws IOException {
         this.member = member;
         this.group = member.directory().resolve(member.groupId().toString());
+        this.state = new LogsState(group, member.snapshots().heapBatches());
         this.wal = Wal.open(group.resolve("wal"), member.wal());
     }
 
-    /** Begins with the snapshot in a directory. Its segments are linked, and their records are not read. */
+    /** Begins with the snapshot in a directory. Its files are linked, and their records are not read. */
     public void load(Path snapshot) throws IOException {
         SnapshotImage image = SnapshotImage.load(snapshot.resolve(SnapshotImage.FILE_NAME), state);
         image.requireCoveredIn(snapshot);
@@ -51,6 +54,9 @@ public final class RestoredMember implements AutoCloseable {
     public void add(WalRecord entry) throws IOException {
         long lsn = wal.enqueue(Batch.of(entry.tag(), entry.payload().duplicate()));
         EntryBytes.command(entry.payload()).ifPresent(command -> state.apply(lsn, command));
+        if (lsn % MAINTAIN_EVERY == 0) {
+            while (state.maintain(Long.MAX_VALUE)) {}
+        }
     }
 
     /** Adds the new members, a snapshot and the term. Durable on return. */
@@ -71,6 +77,8 @@ public final class RestoredMember implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        wal.close();
+        try (state) {
+            wal.close();
+        }
     }
 }

@@ -23,6 +23,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -45,6 +46,7 @@ import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.statemachine.impl.BaseStateMachine;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.apache.ratis.util.function.CheckedSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,10 +55,10 @@ import org.slf4j.LoggerFactory;
  * Adapts a {@link ReplicatedState} to Ratis's state machine. {@link #initialize} also opens the WAL and installs our log in the
  * division. Applying a command does no I/O.
  *
- * <p>Threads: one thread at a time applies commands, takes snapshots and reloads the state. Ratis calls {@link #pause} from
- * another one, with the server's lock held.
+ * <p>Threads: one thread at a time applies commands, captures the state for snapshots and reloads it. Another one writes
+ * the snapshots. Ratis calls {@link #pause} from a third, with the server's lock held.
  */
-public final class WalnutStateMachine extends BaseStateMachine implements Applier.Commands {
+public final class WalnutStateMachine extends BaseStateMachine implements Applier.Commands, Applier.Snapshots {
     /**
      * A system property that keeps Ratis's own log, so that a benchmark can compare ours with it. There are no snapshots and no
      * checks of the vote then, and the benchmark needs a directory of its own. Not for any other use.
@@ -82,6 +84,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     private volatile @Nullable Wal wal;
     private volatile @Nullable Membership membership;
     private volatile @Nullable WalSize walSize;
+    private volatile @Nullable Duration snapshotPause;
     private volatile RaftServer.@Nullable Division stockLog;
 
     /** The configuration entry in force, serialized. Owned by the applying thread. */
@@ -263,20 +266,37 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
 
     // ---- snapshots
 
-    /** Takes a snapshot, which is durable on return. Meanwhile no entries are applied, but appends continue. */
     @Override
     public long takeSnapshot() throws IOException {
+        return beginSnapshot().get();
+    }
+
+    /** Only captures the state. The result writes the snapshot while entries are applied; it is durable on return. */
+    @Override
+    public CheckedSupplier<Long, IOException> beginSnapshot() throws IOException {
+        long begin = System.nanoTime();
         TermIndex at = getLastAppliedTermIndex();
         if (at.getIndex() < 0 || usesStockLog()) {
-            return RaftLog.INVALID_LOG_INDEX;
+            return () -> RaftLog.INVALID_LOG_INDEX;
         }
-        long begin = System.nanoTime();
-        storeTerms(); // no start applies these entries again
-        snapshots.take(at, configuration, state, wal());
-        bytesSinceSnapshot.set(0);
-        NodeEvents.snapshotTaken(at.getIndex(), System.nanoTime() - begin);
-        LOG.info("{}: snapshot at {} took {} ms", getId(), at, (System.nanoTime() - begin) / 1_000_000);
-        return at.getIndex();
+        ByteBuffer members = configuration;
+        long bytes = bytesSinceSnapshot.get();
+        ReplicatedState.Capture capture = state.capture();
+        snapshotPause = Duration.ofNanos(System.nanoTime() - begin);
+        return () -> {
+            try (capture) {
+                storeTerms(); // no start applies these entries again
+                snapshots.take(at, members, capture, wal());
+            }
+            bytesSinceSnapshot.updateAndGet(all -> Math.max(0, all - bytes));
+            NodeEvents.snapshotTaken(at.getIndex(), System.nanoTime() - begin);
+            LOG.info("{}: snapshot at {} took {} ms", getId(), at, (System.nanoTime() - begin) / 1_000_000);
+            return at.getIndex();
+        };
+    }
+
+    Optional<Duration> snapshotPause() {
+        return Optional.ofNullable(snapshotPause);
     }
 
     /** A failure must not prevent a snapshot, which may be needed to free space. The storage thread retries and reports it. */

@@ -405,7 +405,9 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be taken back. */
     public int neededStateVersion() {
         HeapUsage usage = heap.usage();
-        if (producers.needsUpgrade() || heap.smallestLimit().isStrainedByBatches(usage)) {
+        if (view.needsIndexFiles()
+                || producers.needsUpgrade()
+                || heap.smallestLimit().isStrainedByBatches(usage)) {
             return LogIndex.VERSION;
         }
         return dueRewind().map(Command::stateVersion).orElse(LogIndex.SETTINGS_VERSION);

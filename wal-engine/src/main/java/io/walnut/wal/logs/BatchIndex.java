@@ -1,6 +1,5 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.Chunk.Key;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -136,7 +135,7 @@ class BatchIndex {
     }
 
     /** Returns the chunk in which to start a search: the last one that begins below the value, or 0. */
-    private int chunkOf(Key key, long value) {
+    private int chunkOf(SearchKey key, long value) {
         int low = 0;
         int high = chunks() - 1;
         while (low < high) {
@@ -151,7 +150,7 @@ class BatchIndex {
     }
 
     /** Passes on the batches in the heap from the first one that reaches a key, until the visitor returns false. */
-    final void visitHeap(Key key, long value, Predicate<Chunk> visitor) {
+    final void visitHeap(SearchKey key, long value, Predicate<Chunk> visitor) {
         int number = chunkOf(key, value);
         while (number < chunks() && chunk(number).visit(key, value, visitor)) {
             number++;
@@ -160,7 +159,7 @@ class BatchIndex {
 
     /** Passes on all batches in the heap, in order. */
     final void eachInHeap(Consumer<Chunk> visitor) {
-        visitHeap(Key.OFFSET, 0, batch -> {
+        visitHeap(SearchKey.OFFSET, 0, batch -> {
             visitor.accept(batch);
             return true;
         });
@@ -236,14 +235,14 @@ class BatchIndex {
         var run = new BatchIndex(); // what is left of the chunks before the next one
         int next = 0;
         for (int range = 0; range < offsets.size() && next < chunks(); range++) {
-            int first = chunkOf(Key.OFFSET, offsets.from(range) + 1);
+            int first = chunkOf(SearchKey.OFFSET, offsets.from(range) + 1);
             if (first > next) {
                 run.closeChunk();
                 run.moveClosedTo(kept);
                 kept.addAll(old.subList(next, first));
                 next = first;
             }
-            for (int last = chunkOf(Key.OFFSET, offsets.to(range)); next <= last; next++) {
+            for (int last = chunkOf(SearchKey.OFFSET, offsets.to(range)); next <= last; next++) {
                 for (Chunk chunk = chunk(next); chunk.next(); ) {
                     if (live.include(chunk)) {
                         run.add(chunk.batch());
@@ -284,7 +283,7 @@ class BatchIndex {
             return 0;
         }
         var rest = new BatchIndex();
-        visitHeap(Key.LSN, lsn, batch -> {
+        visitHeap(SearchKey.LSN, lsn, batch -> {
             rest.add(batch.batch());
             return true;
         });

@@ -19,13 +19,6 @@ final class Chunk {
     /** The most that one batch can add to a chunk, including the header. */
     static final int MAX_BATCH_BYTES = 80;
 
-    /** What batches can be searched by. Within a log, none of these ever decreases. */
-    enum Key {
-        OFFSET,
-        LSN,
-        TIME
-    }
-
     private final Varint.Reader values;
     long endOffset; // before the first batch: its base offset
     long lsn;
@@ -68,7 +61,7 @@ final class Chunk {
     }
 
     /** Returns the key of the first record of the batch. */
-    long first(Key key) {
+    long first(SearchKey key) {
         return switch (key) {
             case OFFSET -> baseOffset();
             case LSN -> lsn;
@@ -77,12 +70,12 @@ final class Chunk {
     }
 
     /** Returns whether the batch has a record whose key is at least {@code value}. */
-    boolean reaches(Key key, long value) {
-        return key == Key.OFFSET ? endOffset > value : first(key) >= value;
+    boolean reaches(SearchKey key, long value) {
+        return key == SearchKey.OFFSET ? endOffset > value : first(key) >= value;
     }
 
     /** Passes on the remaining batches that reach a key. Returns false as soon as the visitor does. */
-    boolean visit(Key key, long value, Predicate<Chunk> visitor) {
+    boolean visit(SearchKey key, long value, Predicate<Chunk> visitor) {
         while (next()) {
             if (reaches(key, value) && !visitor.test(this)) {
                 return false;

@@ -1,6 +1,5 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.Chunk.Key;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -33,8 +32,8 @@ final class FiledBatchCursor {
 
     /** Goes to the first batch that reaches a key. */
     @Nullable
-    Chunk seek(Key key, long value) {
-        current = key == Key.LSN ? IndexFiles.firstEndingAbove(files, value) : lastBeginningBelow(key, value);
+    Chunk seek(SearchKey key, long value) {
+        current = key == SearchKey.LSN ? IndexFiles.firstEndingAbove(files, value) : lastBeginningBelow(key, value);
         return current < files.size() ? orInLaterFile(in(current).seek(logId, key, value)) : null;
     }
 
@@ -47,7 +46,7 @@ final class FiledBatchCursor {
                 return batch;
             }
         }
-        return seek(Key.OFFSET, offset);
+        return seek(SearchKey.OFFSET, offset);
     }
 
     private @Nullable Chunk orInLaterFile(@Nullable Chunk found) {
@@ -56,13 +55,13 @@ final class FiledBatchCursor {
             if (current + 1 >= files.size()) {
                 return null;
             }
-            batch = in(++current).seek(logId, Key.OFFSET, 0);
+            batch = in(++current).seek(logId, SearchKey.OFFSET, 0);
         }
         return batch;
     }
 
     /** A binary search that steps over the files without batches of the log. Returns 0 if no file begins below the value. */
-    private int lastBeginningBelow(Key key, long value) {
+    private int lastBeginningBelow(SearchKey key, long value) {
         int found = 0;
         int low = 1;
         int high = files.size() - 1;

@@ -125,7 +125,9 @@ final class IndexDirectory implements Closeable {
 
     private @Nullable String lengthProblem(String name, IndexFile file) {
         try (StorageFile opened = storage.open(name, false)) {
-            return opened.length() == file.bytes() ? null : "found " + opened.length() + " bytes, expected " + file.bytes();
+            return opened.length() == file.bytes()
+                    ? null
+                    : "found " + opened.length() + " bytes, expected " + file.bytes();
         } catch (IOException e) {
             return e.toString();
         }
@@ -251,7 +253,8 @@ final class IndexDirectory implements Closeable {
     void repair(IndexFile file) throws IOException {
         List<String> names = List.of(file.name, file.name + COPY_SUFFIX);
         byte[] block = new byte[BLOCK_BYTES];
-        try (Output output = create(names.stream().map(name -> name + TEMPORARY_SUFFIX).toList())) {
+        try (Output output =
+                create(names.stream().map(name -> name + TEMPORARY_SUFFIX).toList())) {
             for (int number = 0; number < file.blocks; number++) {
                 read(file, number, block);
                 output.write(block);

@@ -4,7 +4,6 @@ import static io.walnut.wal.logs.IndexFile.BLOCK_BYTES;
 import static io.walnut.wal.logs.IndexFile.CHILD_BYTES;
 import static io.walnut.wal.logs.IndexFile.HEADER_BYTES;
 
-import io.walnut.wal.logs.Chunk.Key;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +43,7 @@ final class IndexFileCursor {
     }
 
     /** Returns the position of a key among the numbers that describe a child. The first is the log id. */
-    static int column(Key key) {
+    static int column(SearchKey key) {
         return switch (key) {
             case OFFSET -> 1;
             case LSN -> 2;
@@ -53,18 +52,18 @@ final class IndexFileCursor {
     }
 
     /** Returns the key of the first batch that the file has of a log, if it has any. */
-    OptionalLong firstKey(long log, Key key) {
+    OptionalLong firstKey(long log, SearchKey key) {
         byte[] root = root();
         if (IndexFile.level(root) > 0 && ByteBuffer.wrap(root).getLong(HEADER_BYTES) == log) {
             return OptionalLong.of(ByteBuffer.wrap(root).getLong(HEADER_BYTES + column(key) * Long.BYTES));
         }
-        Chunk first = seek(log, Key.OFFSET, 0);
+        Chunk first = seek(log, SearchKey.OFFSET, 0);
         return first != null && logId == log ? OptionalLong.of(first.first(key)) : OptionalLong.empty();
     }
 
     /** Goes to the first batch of a log that reaches a key, or else to the first batch of a later log. Null at the end. */
     @Nullable
-    Chunk seek(long log, Key key, long value) {
+    Chunk seek(long log, SearchKey key, long value) {
         int number = file.blocks - 1;
         byte[] block = root();
         while (IndexFile.level(block) > 0) {
@@ -85,7 +84,7 @@ final class IndexFileCursor {
     }
 
     /** Returns the last child that begins below the target, or the first one. */
-    private static int child(byte[] block, long log, Key key, long value) {
+    private static int child(byte[] block, long log, SearchKey key, long value) {
         ByteBuffer children = ByteBuffer.wrap(block);
         int low = 0;
         int high = (IndexFile.end(block) - HEADER_BYTES) / CHILD_BYTES - 1;
@@ -103,7 +102,7 @@ final class IndexFileCursor {
     }
 
     /** Stops in front of the last chunk of the leaf that begins below the target. */
-    private void skipChunksBefore(long log, Key key, long value) {
+    private void skipChunksBefore(long log, SearchKey key, long value) {
         int stopAt = nextChunk;
         long logBeforeStop = logId;
         while (nextChunk < leafEnd) {

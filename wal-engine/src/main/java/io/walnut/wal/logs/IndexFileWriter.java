@@ -85,7 +85,7 @@ final class IndexFileWriter implements Closeable {
             Chunk first = new Chunk(chunk, 0, chunkBytes);
             logIdInLeaf = 0;
             leaf.keys[0] = logId;
-            for (Chunk.Key key : Chunk.Key.values()) {
+            for (SearchKey key : SearchKey.values()) {
                 leaf.keys[IndexFileCursor.column(key)] = first.first(key);
             }
         }

@@ -58,7 +58,7 @@ public final class IndexMaintenance implements Closeable {
     private boolean closed;
 
     /**
-     * Gives an index a directory for its files. Must be called before the index is used. Changes nothing in the directory, except
+     * Gives an index a directory for its files. Must be called before an index that has files is read. Changes nothing in the directory, except
      * that it links files into it; the first step deletes the index files that are not needed.
      *
      * @param storage stays open when this object is closed. It may also contain other files
@@ -86,7 +86,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     /** Returns whether so many batches are in the heap that the state should be switched to the version that has files. */
-    public boolean needsUpgrade() {
+    public static boolean needsUpgrade(LogIndex index, long heapBatches) {
         return index.version() < LogIndex.FILES_VERSION && index.batchesInHeap() / UPGRADE_FACTOR >= heapBatches;
     }
 
@@ -126,7 +126,9 @@ public final class IndexMaintenance implements Closeable {
     private boolean flush() throws IOException {
         IndexFiles before = index.files();
         long endLsn = index.nextLsn();
-        if (index.version() < LogIndex.FILES_VERSION || index.batchesInHeap() < heapBatches || endLsn <= before.endLsn) {
+        if (index.version() < LogIndex.FILES_VERSION
+                || index.batchesInHeap() < heapBatches
+                || endLsn <= before.endLsn) {
             return false;
         }
         List<LogState> logs = new ArrayList<>();
@@ -137,7 +139,7 @@ public final class IndexMaintenance implements Closeable {
                 BatchIndex batches = log.copyIfInHeap();
                 if (batches != null) {
                     logs.add(log);
-                    batches.visitHeap(Chunk.Key.OFFSET, 0, batch -> batch.lsn < endLsn && add(writer, log.id, batch));
+                    batches.visitHeap(SearchKey.OFFSET, 0, batch -> batch.lsn < endLsn && add(writer, log.id, batch));
                 }
             }
             IndexFile file = writer.finish();
@@ -306,7 +308,11 @@ public final class IndexMaintenance implements Closeable {
                     repaired.incrementAndGet();
                 } catch (UncheckedIOException e) {
                     lost.add(file);
-                    LOG.error("batches from LSN {} to {} may be unreadable: {}", file.fromLsn, file.toLsn, e.getMessage());
+                    LOG.error(
+                            "batches from LSN {} to {} may be unreadable: {}",
+                            file.fromLsn,
+                            file.toLsn,
+                            e.getMessage());
                 }
                 return true;
             }

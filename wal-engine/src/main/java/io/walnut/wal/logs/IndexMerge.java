@@ -1,6 +1,5 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.Chunk.Key;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -90,7 +89,7 @@ final class IndexMerge implements Closeable {
             begun = true;
             for (IndexFile file : inputs) {
                 var cursor = new IndexFileCursor(directory, file);
-                Chunk first = cursor.seek(0, Key.OFFSET, 0);
+                Chunk first = cursor.seek(0, SearchKey.OFFSET, 0);
                 if (first != null) {
                     unread.add(new Input(cursor, first));
                 }

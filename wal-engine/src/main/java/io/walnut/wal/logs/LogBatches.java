@@ -1,6 +1,5 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.Chunk.Key;
 import io.walnut.wal.logs.FiledBatches.Counted;
 import io.walnut.wal.logs.FiledBatches.Removal;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -28,19 +27,19 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
     }
 
     /** Passes on the batches from the first one that reaches a key, until the visitor returns false. */
-    void visit(Key key, long value, Predicate<Chunk> visitor) {
+    void visit(SearchKey key, long value, Predicate<Chunk> visitor) {
         if (visitFiles(live(), key, value, visitor)) {
             index.visitHeap(key, value, visitor);
         }
     }
 
-    private boolean visitFiles(LiveOffsets live, Key key, long value, Predicate<Chunk> visitor) {
+    private boolean visitFiles(LiveOffsets live, SearchKey key, long value, Predicate<Chunk> visitor) {
         long heapOffset = index.heapOffset();
-        if (index.filed == null || (key == Key.OFFSET ? live.next(value) : live.next(0)) >= heapOffset) {
+        if (index.filed == null || (key == SearchKey.OFFSET ? live.next(value) : live.next(0)) >= heapOffset) {
             return true;
         }
         FiledBatchCursor cursor = cursor();
-        Chunk batch = cursor.seek(key, key == Key.OFFSET ? live.next(value) : value);
+        Chunk batch = cursor.seek(key, key == SearchKey.OFFSET ? live.next(value) : value);
         while (batch != null && batch.baseOffset() < heapOffset) {
             if (live.include(batch) && !visitor.test(batch)) {
                 return false;
@@ -63,26 +62,31 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
         var found = new ArrayList<BatchLocation>(Math.min(limit, 10));
         // The first batch may have live records only below the offset. It is returned nevertheless.
         long from = Math.min(offset, compaction.removed().skipBack(offset + 1) - 1);
-        visit(Key.OFFSET, from, batch -> batch.endOffset <= offset || (found.add(batch.batch()) && found.size() < limit));
+        visit(
+                SearchKey.OFFSET,
+                from,
+                batch -> batch.endOffset <= offset || (found.add(batch.batch()) && found.size() < limit));
         return found;
     }
 
     /** Returns the offset of the first batch appended at or after a time, or the end of the log if there is none. */
     long offsetAt(long timestampMs) {
-        return timestampMs > index.lastTimestampMs() ? info.endOffset() : firstOffset(Key.TIME, timestampMs, _ -> true);
+        return timestampMs > index.lastTimestampMs()
+                ? info.endOffset()
+                : firstOffset(SearchKey.TIME, timestampMs, _ -> true);
     }
 
     /** Returns the offset to which the log must be trimmed so that at most {@code maxBytes} are left. Keeps the newest batch. */
     private long offsetKeeping(long maxBytes) {
         long[] left = {bytes()};
-        return firstOffset(Key.OFFSET, 0, batch -> {
+        return firstOffset(SearchKey.OFFSET, 0, batch -> {
             boolean kept = left[0] <= maxBytes || batch.endOffset == info.endOffset();
             left[0] -= batch.bytes;
             return kept;
         });
     }
 
-    private long firstOffset(Key key, long value, Predicate<Chunk> matches) {
+    private long firstOffset(SearchKey key, long value, Predicate<Chunk> matches) {
         long[] found = {info.endOffset()};
         visit(key, value, batch -> {
             boolean match = matches.test(batch);
@@ -121,7 +125,7 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
         Removal removal = pending.getFirst();
         OffsetRanges offsets = removal.offsets();
         FiledBatchCursor cursor = cursor();
-        Chunk batch = offsets.size() == 0 ? null : cursor.seek(Key.OFFSET, offsets.from(0));
+        Chunk batch = offsets.size() == 0 ? null : cursor.seek(SearchKey.OFFSET, offsets.from(0));
         long bytes = 0;
         int range = 0;
         for (int read = 1; batch != null && batch.baseOffset() < removal.heapOffset(); read++) {
@@ -149,7 +153,7 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
 
     private @Nullable BatchLocation firstFiled(LiveOffsets live) {
         List<BatchLocation> first = new ArrayList<>(1);
-        boolean _ = visitFiles(live, Key.OFFSET, 0, batch -> !first.add(batch.batch()));
+        boolean _ = visitFiles(live, SearchKey.OFFSET, 0, batch -> !first.add(batch.batch()));
         return first.isEmpty() ? null : first.getFirst();
     }
 }

@@ -433,6 +433,9 @@ public final class LogIndex {
                     details = log.details(0);
                     view = log.batches(pinned);
                 }
+                if (byId.get(log.id) == null) {
+                    return Optional.empty();
+                }
                 if (pinned == files) {
                     return Optional.of(rewinds.visible(new LogDetails(
                             details.info(),
@@ -517,7 +520,7 @@ public final class LogIndex {
                 Optional<LogInfo> _ = read(next.id, log -> {
                     Rewinds times = rewinds;
                     LogInfo info = times.visible(log.info());
-                    log.visit(Chunk.Key.LSN, fromLsn, batch -> {
+                    log.visit(SearchKey.LSN, fromLsn, batch -> {
                         if (batch.lsn < toLsn) {
                             visitor.accept(info, times.visible(batch.batch()));
                         }
@@ -543,6 +546,11 @@ public final class LogIndex {
                 }
             }
         }
+    }
+
+    /** Returns the number of index files. */
+    public int fileCount() {
+        return files.list.size();
     }
 
     /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */

@@ -125,13 +125,15 @@ record Rewinds(List<Step> steps) {
     }
 
     BatchLocation visible(BatchLocation batch) {
-        return steps.isEmpty() ? batch : new BatchLocation(
-                batch.lsn(),
-                batch.slot(),
-                batch.baseOffset(),
-                batch.count(),
-                visible(batch.timestampMs()),
-                batch.bytes());
+        return steps.isEmpty()
+                ? batch
+                : new BatchLocation(
+                        batch.lsn(),
+                        batch.slot(),
+                        batch.baseOffset(),
+                        batch.count(),
+                        visible(batch.timestampMs()),
+                        batch.bytes());
     }
 
     Result visible(Result result) {

@@ -4,10 +4,10 @@ import io.walnut.wal.DurableListener;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalPoisonedException;
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.ImageCapture;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.Result;
-import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -147,19 +147,26 @@ final class Applier implements DurableListener {
         }
     }
 
-    /** Receives the index after all commands below {@code nextLsn}. */
-    interface ImageWriter {
-        void write(long nextLsn, LogIndex index) throws IOException;
+    /** The index after all commands below {@code nextLsn}. The image must be closed. */
+    record Captured(long nextLsn, ImageCapture image) {}
+
+    /** @throws WalException if a command was applied in part */
+    Captured capture() throws WalException {
+        applying.lock();
+        try {
+            return new Captured(checkedLsn(), index.capture());
+        } finally {
+            applying.unlock();
+        }
     }
 
-    /** Passes the index to {@code writer}, and applies nothing meanwhile. Returns the LSN of the next command. */
-    long save(ImageWriter writer) throws IOException {
+    /** Like {@link #appliedLsn}, but fails if a command was applied in part. */
+    long checkedLsn() throws WalException {
         applying.lock();
         try {
             if (broken != null) {
                 throw broken;
             }
-            writer.write(appliedLsn, index);
             return appliedLsn;
         } finally {
             applying.unlock();

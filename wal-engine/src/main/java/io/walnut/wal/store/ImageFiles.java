@@ -7,6 +7,7 @@ import io.walnut.wal.WalStorageFullException;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.io.StorageFullException;
+import io.walnut.wal.logs.ImageCapture;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerImageException;
@@ -45,6 +46,7 @@ final class ImageFiles {
     private static final Logger LOG = LoggerFactory.getLogger(ImageFiles.class);
     private static final long MAGIC = 0x57414c4e55544958L; // "WALNUTIX"
     private static final int VERSION = 1;
+    private static final int HEADER_BYTES = 24;
     private static final int KEPT = 2;
     private static final int DIGITS = 20;
     private static final String SUFFIX = ".index";
@@ -156,22 +158,37 @@ final class ImageFiles {
         return newestBytes;
     }
 
-    /** Makes the commands of an image durable. */
-    interface Commands {
-        void makeDurableBelow(long nextLsn) throws IOException;
+    /** Returns the index files that the images name, as far as their beginnings are readable. */
+    Set<String> indexFiles() throws IOException {
+        Set<String> names = new HashSet<>();
+        for (long lsn : newestFirst()) {
+            try (StorageFile file = storage.open(name(lsn), false);
+                    InputStream in = new FileInput(file)) {
+                in.skipNBytes(HEADER_BYTES);
+                names.addAll(LogIndex.filesOf(in));
+            } catch (MalformedException | EOFException e) {
+                LOG.debug("image {} in {} is damaged", name(lsn), storage.describe(), e);
+            }
+        }
+        return names;
+    }
+
+    /** Secures what an image refers to: the commands below an LSN, and its index files. */
+    interface Dependencies {
+        void secure(long nextLsn, ImageCapture image) throws IOException;
     }
 
     /**
      * Saves an image of the applier's index, and returns its LSN. It is durable on return. Older images, except the one before
-     * it, are deleted only after that. Commands wait while the image is written, but not while it is synced.
+     * it, are deleted only after that. Commands are applied meanwhile.
      *
-     * @param commands called before the image gets its name, so that it has no commands that the WAL can still lose
+     * @param dependencies called before the image gets its name, so that it has no commands that the WAL can still lose
      * @throws WalStorageFullException if there is no room for it; the existing images are kept
      */
-    long write(Applier applier, Commands commands) throws WalException {
+    long write(Applier applier, Dependencies dependencies) throws WalException {
         String what = "save an image of the named logs in " + storage.describe() + "; the existing images are kept: ";
         try {
-            return replaceOldest(applier, commands);
+            return replaceOldest(applier, dependencies);
         } catch (WalException | RuntimeException | Error e) {
             deleteTemporary(e);
             throw e;
@@ -195,27 +212,28 @@ final class ImageFiles {
         }
     }
 
-    private long replaceOldest(Applier applier, Commands commands) throws IOException {
+    private long replaceOldest(Applier applier, Dependencies dependencies) throws IOException {
         if (storage.exists(TEMPORARY)) {
             storage.delete(TEMPORARY);
         }
-        long nextLsn;
         long bytes;
-        try (StorageFile file = storage.create(TEMPORARY)) {
-            FileOutput output = new FileOutput(file);
-            DataOutputStream out = new DataOutputStream(new BufferedOutputStream(output, PART_BYTES));
-            nextLsn = applier.save((lsn, index) -> {
+        Applier.Captured captured = applier.capture();
+        long nextLsn = captured.nextLsn();
+        try (ImageCapture image = captured.image()) {
+            try (StorageFile file = storage.create(TEMPORARY)) {
+                FileOutput output = new FileOutput(file);
+                DataOutputStream out = new DataOutputStream(new BufferedOutputStream(output, PART_BYTES));
                 out.writeLong(MAGIC);
                 out.writeInt(VERSION);
-                out.writeInt(crc(lsn));
-                out.writeLong(lsn);
-                index.save(out);
-            });
-            out.flush();
-            file.sync();
-            bytes = output.at;
+                out.writeInt(crc(nextLsn));
+                out.writeLong(nextLsn);
+                image.writeTo(out);
+                out.flush();
+                file.sync();
+                bytes = output.at;
+            }
+            dependencies.secure(nextLsn, image);
         }
-        commands.makeDurableBelow(nextLsn);
         storage.rename(TEMPORARY, name(nextLsn));
         storage.syncDirectory();
         damaged.remove(nextLsn);

@@ -6,6 +6,7 @@ import io.walnut.wal.logs.BatchReader;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -55,7 +56,11 @@ public final class LogReader {
             throw new OffsetTrimmedException(log, nextOffset, info.startOffset());
         }
         if (located.isEmpty()) {
-            located.addAll(index.locate(logId, nextOffset, LOOK_AHEAD));
+            try {
+                located.addAll(index.locate(logId, nextOffset, LOOK_AHEAD));
+            } catch (UncheckedIOException e) {
+                throw e.getCause();
+            }
         }
         BatchLocation location = located.peek();
         if (location == null) {

@@ -34,6 +34,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * Calls may block, and may be made from virtual threads.
  *
  * <p>If a call fails with a {@link WalException}, the change may have been made nevertheless: open the store again and check.
+ * {@link #details} and {@link #offsetAt} may read index files, and throw {@link java.io.UncheckedIOException} if that fails.
  * After {@link #close}, changes and waiting reads throw {@link IllegalStateException}.
  */
 public final class LogStore implements AutoCloseable {
@@ -50,13 +51,20 @@ public final class LogStore implements AutoCloseable {
     private final ReentrantLock order = new ReentrantLock(); // held while a command gets its LSN and becomes pending
     private volatile boolean closed;
 
-    LogStore(Wal wal, ImageFiles images, LogStoreOptions options, LogIndex index, long nextLsn, long imageLsn) {
+    LogStore(
+            Wal wal,
+            ImageFiles images,
+            LogStoreOptions options,
+            LogIndex index,
+            IndexUpkeep indexFiles,
+            long nextLsn,
+            long imageLsn) {
         this.wal = wal;
         this.options = options;
         this.index = index;
         this.applier = new Applier(index, nextLsn);
         this.syncsEach = options.wal().durability() instanceof Durability.Sync;
-        this.upkeep = new Upkeep(this, wal, images, index, applier, options, imageLsn);
+        this.upkeep = new Upkeep(this, wal, images, index, indexFiles, applier, options, imageLsn);
     }
 
     /** Opens or creates the store in a directory of the file system. */

@@ -1,6 +1,7 @@
 package io.walnut.wal.store;
 
 import io.walnut.wal.WalOptions;
+import io.walnut.wal.logs.IndexMaintenance;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Objects;
@@ -16,13 +17,23 @@ import java.util.Objects;
  * @param clock source of the timestamps of appends
  * @param producerIdleTime time without appends after which upkeep forgets a producer; zero for never. See {@link
  *     #withProducerIdleTime}
+ * @param heapBatches number of batches from which upkeep moves their index from the heap into a file. The first file is written at
+ *     four times this number; from then on, versions of Walnut without index files cannot open the store
  */
 public record LogStoreOptions(
-        WalOptions wal, Duration upkeepEvery, long imageEvery, InstantSource clock, Duration producerIdleTime) {
+        WalOptions wal,
+        Duration upkeepEvery,
+        long imageEvery,
+        InstantSource clock,
+        Duration producerIdleTime,
+        long heapBatches) {
     private static final Duration UPKEEP_EVERY = Duration.ofSeconds(10);
     private static final long IMAGE_EVERY = 1_000_000;
 
     public LogStoreOptions {
+        if (heapBatches < 1) {
+            throw new IllegalArgumentException("heapBatches must be at least 1, not " + heapBatches);
+        }
         Objects.requireNonNull(wal, "wal");
         Objects.requireNonNull(upkeepEvery, "upkeepEvery");
         Objects.requireNonNull(clock, "clock");
@@ -42,7 +53,7 @@ public record LogStoreOptions(
 
     /** Creates options with which idle producers are never forgotten. */
     public LogStoreOptions(WalOptions wal, Duration upkeepEvery, long imageEvery, InstantSource clock) {
-        this(wal, upkeepEvery, imageEvery, clock, Duration.ZERO);
+        this(wal, upkeepEvery, imageEvery, clock, Duration.ZERO, IndexMaintenance.HEAP_BATCHES);
     }
 
     /** Returns the defaults: those of the WAL, upkeep every 10 seconds, and an image every million commands. */
@@ -51,19 +62,19 @@ public record LogStoreOptions(
     }
 
     public LogStoreOptions withWal(WalOptions options) {
-        return new LogStoreOptions(options, upkeepEvery, imageEvery, clock, producerIdleTime);
+        return new LogStoreOptions(options, upkeepEvery, imageEvery, clock, producerIdleTime, heapBatches);
     }
 
     public LogStoreOptions withUpkeepEvery(Duration period) {
-        return new LogStoreOptions(wal, period, imageEvery, clock, producerIdleTime);
+        return new LogStoreOptions(wal, period, imageEvery, clock, producerIdleTime, heapBatches);
     }
 
     public LogStoreOptions withImageEvery(long commands) {
-        return new LogStoreOptions(wal, upkeepEvery, commands, clock, producerIdleTime);
+        return new LogStoreOptions(wal, upkeepEvery, commands, clock, producerIdleTime, heapBatches);
     }
 
     public LogStoreOptions withClock(InstantSource source) {
-        return new LogStoreOptions(wal, upkeepEvery, imageEvery, source, producerIdleTime);
+        return new LogStoreOptions(wal, upkeepEvery, imageEvery, source, producerIdleTime, heapBatches);
     }
 
     /**
@@ -73,6 +84,10 @@ public record LogStoreOptions(
      * within this time, unless it has an {@linkplain LogAppend#expecting expected offset}.
      */
     public LogStoreOptions withProducerIdleTime(Duration time) {
-        return new LogStoreOptions(wal, upkeepEvery, imageEvery, clock, time);
+        return new LogStoreOptions(wal, upkeepEvery, imageEvery, clock, time, heapBatches);
+    }
+
+    public LogStoreOptions withHeapBatches(long batches) {
+        return new LogStoreOptions(wal, upkeepEvery, imageEvery, clock, producerIdleTime, batches);
     }
 }

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Copies an open store to a new directory of the file system. The copy consists of a WAL that has adopted links to the
- * segments, and an image of the index.
+ * segments, an image of the index, and links to its files.
  *
  * <pre>
  *  TARGET.making/links/    the segments, until the copy has adopted them
@@ -64,7 +64,10 @@ final class StoreCheckpoint {
         WalOptions options = WalOptions.defaults().withSizes(1 << 20, 1 << 16, 1 << 20);
         try (Wal copy = Wal.open(storage, options)) {
             // The image comes first, so that the segments have all its commands. Nothing opens the copy in between.
-            long _ = new ImageFiles(storage).write(applier, _ -> {});
+            long _ = new ImageFiles(storage).write(applier, (_, image) -> {
+                image.linkFilesInto(directory);
+                storage.syncDirectory();
+            });
             Checkpoint checkpoint = wal.checkpoint(links);
             if (checkpoint.segments().isEmpty()) {
                 copy.reset(checkpoint.endLsn());

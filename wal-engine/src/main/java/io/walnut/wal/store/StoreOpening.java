@@ -16,6 +16,9 @@ import org.slf4j.LoggerFactory;
 final class StoreOpening {
     private static final Logger LOG = LoggerFactory.getLogger(StoreOpening.class);
 
+    /** A long replay must not collect all its batches in the heap. */
+    private static final int MAINTAIN_EVERY = 4096;
+
     private StoreOpening() {}
 
     /** {@link LogStore#open(Storage, LogStoreOptions)}. */
@@ -29,10 +32,17 @@ final class StoreOpening {
                 throw new IndexLostException(explainLoss(wal, images, image, storage.describe()));
             }
             LogIndex index = image.map(ImageFiles.Loaded::index).orElseGet(LogIndex::new);
-            replay(wal, index, imageLsn, storage.describe());
-            LogStore store = new LogStore(wal, images, options, index, wal.endLsn(), imageLsn);
-            store.start();
-            return store;
+            IndexUpkeep indexFiles = new IndexUpkeep(index, storage, images, options);
+            try {
+                replay(wal, index, indexFiles, imageLsn, storage.describe());
+                LogStore store = new LogStore(wal, images, options, index, indexFiles, wal.endLsn(), imageLsn);
+                store.start();
+                return store;
+            } catch (IOException | RuntimeException | Error e) {
+                try (indexFiles) {
+                    throw e;
+                }
+            }
         } catch (IOException | RuntimeException | Error e) {
             try {
                 wal.close();
@@ -69,7 +79,8 @@ final class StoreOpening {
                 : truncated + "No image fits the rest of the WAL: restore the directory from a copy";
     }
 
-    private static void replay(Wal wal, LogIndex index, long fromLsn, String where) throws IOException {
+    private static void replay(Wal wal, LogIndex index, IndexUpkeep indexFiles, long fromLsn, String where)
+            throws IOException {
         long start = System.nanoTime();
         try (Cursor cursor = wal.cursor(fromLsn)) {
             while (cursor.next()) {
@@ -79,6 +90,9 @@ final class StoreOpening {
                             + "; nothing was changed. Open it as a Wal, or use another directory");
                 }
                 Result _ = index.apply(cursor.lsn(), cursor.record().payload());
+                if ((cursor.lsn() + 1) % MAINTAIN_EVERY == 0) {
+                    while (indexFiles.tryStep()) {}
+                }
             }
         }
         LOG.info(

@@ -3,6 +3,7 @@ package io.walnut.wal.store;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.IdleProducers;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
 import java.io.IOException;
@@ -32,6 +33,7 @@ final class Upkeep {
     private final Wal wal;
     private final ImageFiles images;
     private final LogIndex index;
+    private final IndexUpkeep indexFiles;
     private final Applier applier;
     private final LogStoreOptions options;
     private final @Nullable ScheduledExecutorService executor;
@@ -44,6 +46,7 @@ final class Upkeep {
             Wal wal,
             ImageFiles images,
             LogIndex index,
+            IndexUpkeep indexFiles,
             Applier applier,
             LogStoreOptions options,
             long imageLsn) {
@@ -51,6 +54,7 @@ final class Upkeep {
         this.wal = wal;
         this.images = images;
         this.index = index;
+        this.indexFiles = indexFiles;
         this.applier = applier;
         this.options = options;
         this.imageLsn = imageLsn;
@@ -65,6 +69,7 @@ final class Upkeep {
         if (executor != null) {
             long nanos = TimeUnit.NANOSECONDS.convert(options.upkeepEvery());
             Future<?> _ = executor.scheduleWithFixedDelay(this::scheduledRound, nanos, nanos, TimeUnit.NANOSECONDS);
+            indexFiles.start(executor);
         }
     }
 
@@ -92,7 +97,14 @@ final class Upkeep {
                     Result _ = store.submit(_ -> command);
                 }
             }
-            freeSpace();
+            if (IndexMaintenance.needsUpgrade(index, options.heapBatches())) {
+                Result _ = store.submit(_ -> new Command.Upgrade(LogIndex.FILES_VERSION));
+            }
+            try {
+                indexFiles.round(nowMs);
+            } finally {
+                freeSpace(); // may make room for the files
+            }
             forgetIdleProducers(nowMs);
         } finally {
             running.unlock();
@@ -149,7 +161,7 @@ final class Upkeep {
             executor.shutdown();
         }
         running.lock();
-        try {
+        try (indexFiles) {
             if (wal.endLsn() > wal.startLsn()) {
                 wal.awaitDurable(wal.endLsn() - 1);
             }
@@ -161,9 +173,12 @@ final class Upkeep {
     }
 
     private void saveImage() throws IOException {
-        // Also fails if a command was applied in part.
-        if (applier.save((_, _) -> {}) != imageLsn) {
-            imageLsn = images.write(applier, nextLsn -> wal.awaitDurable(nextLsn - 1));
+        if (applier.checkedLsn() != imageLsn) {
+            imageLsn = images.write(applier, (nextLsn, image) -> {
+                wal.awaitDurable(nextLsn - 1);
+                indexFiles.keep(image.files());
+            });
+            indexFiles.keep(List.of());
         }
     }
 

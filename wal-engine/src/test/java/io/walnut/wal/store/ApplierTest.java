@@ -93,7 +93,7 @@ class ApplierTest {
         assertThat(broken).isCompletedExceptionally();
         assertThat(next).isCompletedExceptionally();
         assertThat(index.size()).isZero();
-        assertThatThrownBy(() -> applier.save((_, _) -> {})).isInstanceOf(WalPoisonedException.class);
+        assertThatThrownBy(applier::capture).isInstanceOf(WalPoisonedException.class);
     }
 
     /** Stands for an error, such as one of memory. */

@@ -6,6 +6,7 @@ import io.walnut.wal.BackgroundWork;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.QuietLog;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSettings;
@@ -32,6 +33,9 @@ class LogStoreCrashTest {
     private static final int SCENARIOS = 2;
     private static final int SLOW_SCENARIOS = 400;
 
+    /** Number of scenarios that have written index files. */
+    private int withFiles;
+
     private interface Call {
         void on(LogStore store) throws IOException, RefusedException;
     }
@@ -45,11 +49,11 @@ class LogStoreCrashTest {
 
     @Test
     @Tag("slow")
-    void aCrashLeavesTheStateBeforeACallOrTheOneAfterItInManyScenarios() throws Exception {
+    void manyCrashesLeaveTheStateBeforeACallOrTheOneAfterIt() throws Exception {
         scenarios(SLOW_SCENARIOS);
     }
 
-    private static void scenarios(int count) {
+    private void scenarios(int count) {
         Long fixed = Long.getLong("walnut.seed");
         long first = fixed != null ? fixed : 20_261_121;
         long images = 0;
@@ -63,29 +67,41 @@ class LogStoreCrashTest {
         }
         System.out.println("crash images of a store, opened again: " + images);
         assertThat(images).isGreaterThan(100);
+        assertThat(withFiles).isGreaterThanOrEqualTo(fixed != null ? 0 : 1);
     }
 
-    private static long scenario(long seed) throws Exception {
+    private long scenario(long seed) throws Exception {
         List<Call> calls = calls(new Random(seed));
+        long heapBatches = seed % 2 == 0 ? 1 : IndexMaintenance.HEAP_BATCHES; // every other one has index files
+        if (heapBatches == 1) {
+            for (int at = calls.size(); at > 2; at -= 6) {
+                calls.add(at, LogStore::upkeep);
+            }
+            for (int i = 0; i < 4; i++) {
+                calls.add(2, store -> store.append(LogStoreTest.batch("b", "first")));
+            }
+        }
         FaultyStorage whole = new FaultyStorage();
         List<State> states = new ArrayList<>();
-        try (LogStore store = LogStore.open(whole, options())) {
+        try (LogStore store = LogStore.open(whole, options(heapBatches))) {
             states.add(state(store));
             for (Call call : calls) {
                 attempt(call, store);
                 states.add(state(store));
             }
         }
+        withFiles += whole.trace().stream().anyMatch(operation -> operation.contains(".batches")) ? 1 : 0;
         long images = 0;
         for (long operation = 1; operation <= whole.operations(); operation++) {
             FaultyStorage storage = new FaultyStorage();
             storage.crashAt(operation);
-            int done = runUntilTheCrash(storage, calls);
+            int done = runUntilTheCrash(storage, calls, heapBatches);
             Random choice = new Random(seed * 31 + operation);
             for (Map<String, byte[]> image : storage.crashImages().choose(IMAGES_A_CRASH, choice)) {
                 images++;
                 check(
                         image,
+                        heapBatches,
                         done < 0
                                 ? List.of(states.getFirst())
                                 : states.subList(done, Math.min(done + 2, states.size())));
@@ -95,10 +111,10 @@ class LogStoreCrashTest {
     }
 
     /** Number of calls that returned; -1 when the store was not even open. */
-    private static int runUntilTheCrash(FaultyStorage storage, List<Call> calls) throws Exception {
+    private static int runUntilTheCrash(FaultyStorage storage, List<Call> calls, long heapBatches) throws Exception {
         int done = -1;
         try {
-            LogStore store = LogStore.open(storage, options());
+            LogStore store = LogStore.open(storage, options(heapBatches));
             for (Call call : calls) {
                 done++;
                 attempt(call, store);
@@ -111,10 +127,10 @@ class LogStoreCrashTest {
         return done;
     }
 
-    private static void check(Map<String, byte[]> image, List<State> allowed) throws Exception {
+    private static void check(Map<String, byte[]> image, long heapBatches, List<State> allowed) throws Exception {
         FaultyStorage storage = FaultyStorage.of(image);
         State found;
-        try (LogStore store = LogStore.open(storage, options())) {
+        try (LogStore store = LogStore.open(storage, options(heapBatches))) {
             found = state(store);
             assertThat(allowed).contains(found);
             if (store.describe("after").isEmpty()) {
@@ -123,7 +139,7 @@ class LogStoreCrashTest {
             store.append(LogStoreTest.batch("after", "goes on"));
             found = state(store);
         }
-        try (LogStore store = LogStore.open(storage, options())) {
+        try (LogStore store = LogStore.open(storage, options(heapBatches))) {
             assertThat(state(store)).isEqualTo(found);
         }
     }
@@ -172,7 +188,7 @@ class LogStoreCrashTest {
         return new State(logs, contents);
     }
 
-    private static LogStoreOptions options() {
+    private static LogStoreOptions options(long heapBatches) {
         int[] salt = {1};
         return LogStoreOptions.defaults()
                 .withWal(WalOptions.defaults()
@@ -181,6 +197,7 @@ class LogStoreCrashTest {
                         .withSalts(() -> salt[0] = salt[0] * 31 + 7))
                 .withUpkeepEvery(Duration.ZERO)
                 .withImageEvery(4)
+                .withHeapBatches(heapBatches)
                 .withClock(() -> Instant.ofEpochMilli(1_000));
     }
 }

@@ -4,6 +4,7 @@ import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.log.DroppedSegments;
 import io.walnut.node.raft.log.SnapshotFit;
 import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.PromiseKeeper;
 import io.walnut.wal.SealedFiles;
@@ -142,7 +143,7 @@ public final class DamagedStart {
                 "the log cannot be repaired in place and is moved to {}; the leader sends everything again: {}",
                 evidence,
                 why.getMessage());
-        for (String name : List.of(DroppedSegments.DIRECTORY, "snapshots", "wal")) {
+        for (String name : List.of(DroppedSegments.DIRECTORY, "snapshots", "wal", LogsState.DIRECTORY)) {
             if (Files.exists(group.resolve(name))) {
                 Files.move(group.resolve(name), evidence.resolve(name), StandardCopyOption.ATOMIC_MOVE);
                 DurableFiles.syncDirectory(evidence);

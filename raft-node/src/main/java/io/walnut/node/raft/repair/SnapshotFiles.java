@@ -1,7 +1,9 @@
 package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.logs.IndexMaintenance;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -28,6 +30,7 @@ final class SnapshotFiles {
     private final Path snapshots;
     private final Path spare;
     private final Path wal;
+    private final Path index;
 
     /** When the image was written that was last compared with its copy. */
     private @Nullable FileTime copied;
@@ -36,26 +39,42 @@ final class SnapshotFiles {
         this.snapshots = group.resolve("snapshots");
         this.spare = group.resolve("spare");
         this.wal = group.resolve("wal");
+        this.index = group.resolve(LogsState.DIRECTORY);
     }
 
-    /** Whether a snapshot links to a segment that has been replaced. */
+    /** Whether a snapshot links to a segment or an index file that has been replaced. */
     boolean haveOldLinks() throws IOException {
         for (Path snapshot : list(snapshots)) {
             Set<Object> linked = segments(snapshot);
-            if (!segments(wal).containsAll(linked) && Files.exists(snapshot)) {
+            if ((!segments(wal).containsAll(linked) || hasOldIndexFile(snapshot)) && Files.exists(snapshot)) {
                 return true;
             }
         }
         return false;
     }
 
-    /** Verifies the images, and that their segments are there. */
+    /** A repair keeps the name of an index file. One that has been merged into another is no reason for a snapshot. */
+    private boolean hasOldIndexFile(Path snapshot) throws IOException {
+        for (Path link : list(snapshot)) {
+            try {
+                if (IndexMaintenance.isFileName(String.valueOf(link.getFileName()))
+                        && !Files.isSameFile(link, index.resolve(link.getFileName()))) {
+                    return true;
+                }
+            } catch (NoSuchFileException e) {
+                // Merged or deleted.
+            }
+        }
+        return false;
+    }
+
+    /** Verifies the images, and that their segments and index files are there. */
     boolean areGood() throws IOException {
         copied = null;
         for (Path snapshot : list(snapshots)) {
             try {
                 for (String segment :
-                        SnapshotImage.readHeader(snapshot.resolve(IMAGE)).segments()) {
+                        SnapshotImage.readHeader(snapshot.resolve(IMAGE)).files()) {
                     long _ = Files.size(snapshot.resolve(segment));
                 }
             } catch (IOException e) {

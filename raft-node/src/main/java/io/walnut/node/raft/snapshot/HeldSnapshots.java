@@ -20,7 +20,7 @@ public final class HeldSnapshots {
     static final int MOST = 4;
     static final Duration UNREAD = Duration.ofMinutes(10);
 
-    /** A held snapshot. Its files are the image, then the segments in the order of their LSNs. */
+    /** A held snapshot. Its files are the image, the segments in the order of their LSNs, and the index files. */
     public record Held(Path directory, long index, Instant time, List<SnapshotFile> files) {
         public Held {
             files = List.copyOf(files);

@@ -27,17 +27,23 @@ import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
  * A snapshot on this member's disk.
  *
  * @param image without the state, which may be large and is read again when the member starts from it
+ * @param costBytes the length of the image file, plus an amount for each link
  */
-record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
+record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long costBytes) {
+    /** Making and deleting a link takes about as long as writing so many bytes. */
+    private static final int LINK_BYTES = 4096;
+
     static Snapshot of(Path directory, SnapshotImage image) {
-        List<FileInfo> files = Stream.concat(Stream.of(SnapshotImage.FILE_NAME), image.segments().stream())
+        List<FileInfo> files = Stream.concat(Stream.of(SnapshotImage.FILE_NAME), image.files().stream())
                 .map(name -> new FileInfo(directory.resolve(name).toAbsolutePath(), null))
                 .toList();
-        return new Snapshot(directory, image, new FileListSnapshotInfo(files, image.term(), image.index()));
+        long cost = directory.resolve(SnapshotImage.FILE_NAME).toFile().length() + (long) LINK_BYTES * files.size();
+        return new Snapshot(directory, image, new FileListSnapshotInfo(files, image.term(), image.index()), cost);
     }
 
     /** Durably writes a snapshot into an empty directory, and returns its image without the state. */
-    static SnapshotImage write(Path directory, TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal)
+    static SnapshotImage write(
+            Path directory, TermIndex at, ByteBuffer configuration, ReplicatedState.Capture state, Wal wal)
             throws IOException {
         long floor = Math.min(at.getIndex(), state.neededLsn());
         List<String> segments = new ArrayList<>();
@@ -50,7 +56,13 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
             }
         }
         SnapshotImage head = new SnapshotImage(
-                at.getTerm(), at.getIndex(), state.neededLsn(), configuration, segments, ByteBuffer.allocate(0));
+                at.getTerm(),
+                at.getIndex(),
+                state.neededLsn(),
+                configuration,
+                segments,
+                state.linkFilesInto(directory),
+                ByteBuffer.allocate(0));
         SnapshotImage.write(directory.resolve(SnapshotImage.FILE_NAME), head, state);
         DurableFiles.syncDirectory(directory);
         return head;
@@ -108,7 +120,7 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info) {
                 Files.delete(segment.path());
             }
         }
-        for (String name : image.segments()) {
+        for (String name : image.files()) {
             links.add(link(name, target));
         }
         List<SnapshotFile> files = new ArrayList<>();

@@ -2,17 +2,24 @@ package io.walnut.node.raft.snapshot;
 
 import com.google.common.hash.Hashing;
 import io.walnut.wal.LsnRange;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.io.FileChannelStorage;
+import io.walnut.wal.io.Storage;
+import io.walnut.wal.io.StorageFile;
+import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /**
- * The image or a segment of a snapshot.
+ * The image, a segment or an index file of a snapshot.
  *
  * @param stamp recognises the file without reading all of it: a hash of its length, its time of modification and its two ends,
  *     which hold checksums and the segment's random salt. The name will not do, because members use the same names, and a
@@ -28,9 +35,11 @@ public record SnapshotFile(String name, long bytes, String stamp) {
 
     /** Names and stamps come from other machines, and become parts of paths. */
     public SnapshotFile {
-        if (!NAME.matcher(name).matches() || !STAMP.matcher(stamp).matches() || bytes < 0) {
+        if (!(NAME.matcher(name).matches() || IndexMaintenance.isFileName(name))
+                || !STAMP.matcher(stamp).matches()
+                || bytes < 0) {
             throw new IllegalArgumentException("found the file '" + name + "' of " + bytes + " bytes with the stamp '"
-                    + stamp + "', expected an image or a segment");
+                    + stamp + "', expected an image, a segment or an index file");
         }
     }
 
@@ -62,10 +71,20 @@ public record SnapshotFile(String name, long bytes, String stamp) {
         return buffer.flip();
     }
 
-    /** Checks a copy against the checksums that the file got when it was written. Returns its LSNs; an image has none. */
+    /** Checks a copy against the checksums that the file got when it was written. Returns its LSNs if it is a segment. */
     public LsnRange verify(Path copy) throws IOException {
         if (name.equals(SnapshotImage.FILE_NAME)) {
             SnapshotImage _ = SnapshotImage.readHeader(copy);
+            return new LsnRange(0, 0);
+        }
+        if (IndexMaintenance.isFileName(name)) {
+            Path absolute = copy.toAbsolutePath();
+            try (Storage directory = FileChannelStorage.existing(Objects.requireNonNull(absolute.getParent()));
+                    StorageFile file = directory.open(String.valueOf(absolute.getFileName()), false)) {
+                IndexMaintenance.verify(name, file);
+            } catch (MalformedException e) {
+                throw new WalCorruptException(copy + ": " + e.getMessage());
+            }
             return new LsnRange(0, 0);
         }
         return SegmentFile.verify(copy);

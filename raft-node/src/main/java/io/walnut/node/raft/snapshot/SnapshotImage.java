@@ -22,6 +22,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 
@@ -32,25 +34,47 @@ import java.util.zip.CheckedOutputStream;
  *  "WSN1" | term u64 | index u64 | needed LSN u64
  *         | configuration: length u32, LogEntryProto
  *         | segments: count u32, then each: name length u16, name; ascending
+ *         | in "WSN2": index files, in the same form
  *         | state: everything up to the last 4 bytes
  *         | CRC32C u32 over everything before it
  * </pre>
  *
- * Big endian. The fourth byte is the version; later versions must keep the first three and the checksum.
+ * Big endian. The fourth byte is the version; later versions must keep the first three and the checksum. Version 2
+ * is written only if there are index files, so that older nodes can read snapshots until then.
  *
  * @param neededLsn the lowest LSN that the state needs, or {@code Long.MAX_VALUE} if it needs none
  * @param configuration the serialized configuration entry in force, or empty if none has been applied yet
  * @param segments the names of the WAL segments in the same directory, in LSN order
+ * @param indexFiles the names of the index files in the same directory
  * @param state the state as {@link ReplicatedState#save} writes it; empty unless the image comes from {@link #read}
  */
 public record SnapshotImage(
-        long term, long index, long neededLsn, ByteBuffer configuration, List<String> segments, ByteBuffer state) {
+        long term,
+        long index,
+        long neededLsn,
+        ByteBuffer configuration,
+        List<String> segments,
+        List<String> indexFiles,
+        ByteBuffer state) {
     public static final String FILE_NAME = "image";
     private static final int MAGIC = 0x57534e31; // "WSN1"
+    private static final int MAGIC_WITH_INDEX = MAGIC + 1;
     private static final int BUFFER_BYTES = 1 << 16;
 
     public SnapshotImage {
         segments = List.copyOf(segments);
+        indexFiles = List.copyOf(indexFiles);
+    }
+
+    /** Creates an image without index files. */
+    public SnapshotImage(
+            long term, long index, long neededLsn, ByteBuffer configuration, List<String> segments, ByteBuffer state) {
+        this(term, index, neededLsn, configuration, segments, List.of(), state);
+    }
+
+    /** Returns the names of all files of the snapshot except the image: the segments, then the index files. */
+    public List<String> files() {
+        return Stream.concat(segments.stream(), indexFiles.stream()).toList();
     }
 
     /** Checks that segments with these LSNs hold all that the snapshot needs. They do not if the WAL had a hole. */
@@ -67,35 +91,38 @@ public record SnapshotImage(
         }
     }
 
-    /** The same for the segments in a directory. */
+    /** The same for the segments in a directory, which must also have the index files. */
     public void requireCoveredIn(Path directory) throws IOException {
         List<LsnRange> ranges = new ArrayList<>();
         for (String name : segments) {
             ranges.add(SegmentFile.range(directory.resolve(name)));
         }
         requireCoveredBy(ranges);
+        for (String name : indexFiles) {
+            if (!Files.exists(directory.resolve(name))) {
+                throw new WalCorruptException("the snapshot at index " + index + " lacks the index file " + name);
+            }
+        }
     }
 
     /** Writes the fields of {@code head}, except its state, and then {@code state}. The file is synced on return. */
-    static void write(Path file, SnapshotImage head, ReplicatedState state) throws IOException {
+    static void write(Path file, SnapshotImage head, ReplicatedState.Capture state) throws IOException {
         CRC32C crc = new CRC32C();
         try (OutputStream raw = new BufferedOutputStream(
                 Files.newOutputStream(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), BUFFER_BYTES)) {
             DataOutputStream out = new DataOutputStream(new CheckedOutputStream(raw, crc));
-            out.writeInt(MAGIC);
+            out.writeInt(head.indexFiles.isEmpty() ? MAGIC : MAGIC_WITH_INDEX);
             out.writeLong(head.term);
             out.writeLong(head.index);
             out.writeLong(head.neededLsn);
             byte[] configuration = bytes(head.configuration);
             out.writeInt(configuration.length);
             out.write(configuration);
-            out.writeInt(head.segments.size());
-            for (String segment : head.segments) {
-                byte[] name = segment.getBytes(StandardCharsets.UTF_8);
-                out.writeShort(name.length);
-                out.write(name);
+            writeNames(out, head.segments);
+            if (!head.indexFiles.isEmpty()) {
+                writeNames(out, head.indexFiles);
             }
-            state.save(out);
+            state.writeTo(out);
             out.flush();
             new DataOutputStream(raw).writeInt((int) crc.getValue());
         }
@@ -126,7 +153,7 @@ public record SnapshotImage(
     static SnapshotImage load(Path file, FileChannel channel, ReplicatedState target) throws IOException {
         DataInputStream in = verified(file, channel);
         SnapshotImage header = parseHeader(in);
-        target.load(in);
+        target.load(in, Objects.requireNonNull(file.toAbsolutePath().getParent()));
         return header;
     }
 
@@ -139,37 +166,59 @@ public record SnapshotImage(
             SnapshotImage header = parseHeader(in);
             ByteBuffer state = ByteBuffer.wrap(in.readAllBytes()).asReadOnlyBuffer();
             return new SnapshotImage(
-                    header.term, header.index, header.neededLsn, header.configuration, header.segments, state);
+                    header.term,
+                    header.index,
+                    header.neededLsn,
+                    header.configuration,
+                    header.segments,
+                    header.indexFiles,
+                    state);
         }
     }
 
     /**
-     * Checks the checksum and the version, and returns the bytes between the magic and the checksum. The file is read twice, so
+     * Checks the checksum and the version, and returns the bytes before the checksum. The file is read twice, so
      * that no length is trusted and no state is replaced before the checksum is known to be right.
      */
     private static DataInputStream verified(Path file, FileChannel channel) throws IOException {
         long end = channel.size() - Integer.BYTES;
         int magic = end >= Integer.BYTES && intAt(channel, end) == crc(channel, end) ? intAt(channel, 0) : 0;
-        if (magic >>> Byte.SIZE == MAGIC >>> Byte.SIZE && magic > MAGIC) {
+        if (magic >>> Byte.SIZE == MAGIC >>> Byte.SIZE && magic > MAGIC_WITH_INDEX) {
             throw new UnsupportedVersionException(file + ": the snapshot has version " + (magic - MAGIC + 1)
-                    + ", but this program reads version 1; use a newer Walnut");
+                    + ", but this program reads versions 1 and 2; use a newer Walnut");
         }
-        if (magic != MAGIC) {
+        if (magic != MAGIC && magic != MAGIC_WITH_INDEX) {
             throw new WalCorruptException(file + ": the snapshot is damaged: its checksum or its format is wrong");
         }
-        return new DataInputStream(new BufferedInputStream(range(channel, Integer.BYTES, end), BUFFER_BYTES));
+        return new DataInputStream(new BufferedInputStream(range(channel, 0, end), BUFFER_BYTES));
     }
 
     private static SnapshotImage parseHeader(DataInputStream in) throws IOException {
+        int magic = in.readInt();
         long term = in.readLong();
         long index = in.readLong();
         long neededLsn = in.readLong();
         ByteBuffer configuration = ByteBuffer.wrap(in.readNBytes(in.readInt())).asReadOnlyBuffer();
-        List<String> segments = new ArrayList<>();
-        for (int left = in.readInt(); left > 0; left--) {
-            segments.add(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8));
+        List<String> segments = readNames(in);
+        List<String> indexFiles = magic == MAGIC ? List.of() : readNames(in);
+        return new SnapshotImage(term, index, neededLsn, configuration, segments, indexFiles, ByteBuffer.allocate(0));
+    }
+
+    private static void writeNames(DataOutputStream out, List<String> names) throws IOException {
+        out.writeInt(names.size());
+        for (String name : names) {
+            byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
+            out.writeShort(bytes.length);
+            out.write(bytes);
         }
-        return new SnapshotImage(term, index, neededLsn, configuration, segments, ByteBuffer.allocate(0));
+    }
+
+    private static List<String> readNames(DataInputStream in) throws IOException {
+        List<String> names = new ArrayList<>();
+        for (int left = in.readInt(); left > 0; left--) {
+            names.add(new String(in.readNBytes(in.readUnsignedShort()), StandardCharsets.UTF_8));
+        }
+        return names;
     }
 
     private static InputStream range(FileChannel channel, long from, long to) throws IOException {

@@ -42,6 +42,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   snapshots/TERM-INDEX/image        the state ({@link SnapshotImage})
  *   snapshots/TERM-INDEX/*.seg        hard links to the WAL segments that the snapshot needs
+ *   snapshots/TERM-INDEX/*.batches    hard links to the index files that the state names
  *   building/                         a snapshot being taken
  *   incoming/snapshot-REQUEST/...     a snapshot being received; Ratis writes here
  *   received/                         its files while they arrive ({@link SnapshotReceiver})
@@ -121,7 +122,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         try {
             suspect(OptionalLong.of(SegmentFile.range(file).from()));
         } catch (IOException e) {
-            suspect(); // it is the image, or its header or trailer is damaged
+            suspect(); // it is the image or an index file, or its header or trailer is damaged
         }
     }
 
@@ -200,12 +201,27 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
      *
      * @param configuration the serialized configuration entry in force, or empty if there is none
      */
-    public synchronized void take(TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal)
+    public void take(TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal) throws IOException {
+        try (ReplicatedState.Capture capture = state.capture()) {
+            take(at, configuration, capture, wal);
+        }
+    }
+
+    /** The same for a state that was captured at {@code at}, and may have changed since. */
+    public synchronized void take(TermIndex at, ByteBuffer configuration, ReplicatedState.Capture state, Wal wal)
             throws IOException {
         // A newer one may have been installed while this call waited for the lock.
         long latest = latest().map(TermIndex::getIndex).orElse(-1L);
-        if (latest > at.getIndex() || (latest == at.getIndex() && !isOutdated())) {
+        if (latest > at.getIndex()) {
             return;
+        }
+        if (latest == at.getIndex()) {
+            // After a trim, the state needs a moment to find out how much of the log it has freed.
+            if (Math.min(latest, state.neededLsn()) > valid.getFirst().floor()) {
+                outdate();
+            } else if (!isOutdated()) {
+                return;
+            }
         }
         boolean replacing = outdated.getAndSet(false);
         try {
@@ -222,7 +238,8 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         }
     }
 
-    private void build(TermIndex at, ByteBuffer configuration, ReplicatedState state, Wal wal) throws IOException {
+    private void build(TermIndex at, ByteBuffer configuration, ReplicatedState.Capture state, Wal wal)
+            throws IOException {
         String name = at.getTerm() + "-" + at.getIndex();
         // An outdated snapshot at the same index must stay until this one is durable.
         boolean taken = !valid.isEmpty() && valid.getFirst().directory().endsWith(name);
@@ -359,6 +376,12 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         } catch (ExecutionException e) {
             throw new IOException("the log could not adopt the installed snapshot", e.getCause());
         }
+    }
+
+    /** Returns about how many bytes the next snapshot will write, judging by the latest one. */
+    public long costBytes() {
+        List<Snapshot> now = valid;
+        return now.isEmpty() ? 0 : now.getFirst().costBytes();
     }
 
     @Override

@@ -10,6 +10,7 @@ import org.slf4j.LoggerFactory;
  * Decides when this member takes a snapshot: when enough bytes have been applied or enough time has passed since the last one.
  * Because only a snapshot frees space, it also takes one when trims have left much to free, or anything while the disk is short
  * of room.
+ * A snapshot of very many logs or segments is expensive, so it then waits until that is small beside what has been applied.
  * After each failure it waits longer. One thread calls {@link #check} about every second.
  */
 public final class SnapshotTimer {
@@ -21,6 +22,9 @@ public final class SnapshotTimer {
 
     /** The same while the disk has room. */
     private static final Duration BETWEEN_FOR_SPACE = Duration.ofSeconds(30);
+
+    /** If a snapshot writes N times as much as this, the intervals are N times as long. */
+    private static final long CHEAP_BYTES = 16 << 20;
 
     /** The member whose snapshots are due. */
     public interface Member {
@@ -34,6 +38,11 @@ public final class SnapshotTimer {
         long neededLsn();
 
         boolean isShortOfRoom();
+
+        /** See {@link SnapshotStore#costBytes}. */
+        default long snapshotCostBytes() {
+            return 0;
+        }
 
         /** See {@link SnapshotStore#outdate}. */
         default boolean hasOutdatedSnapshots() {
@@ -82,12 +91,14 @@ public final class SnapshotTimer {
 
         long bytes = member.bytesSinceSnapshot();
         Duration since = Duration.ofNanos(nanoClock.getAsLong() - lastNanos);
+        long cost = member.snapshotCostBytes();
+        long factor = Math.max(1, cost / CHEAP_BYTES);
         boolean forRoom = (canFreeSpace && since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.isShortOfRoom())
-                || (since.compareTo(BETWEEN_FOR_SPACE) >= 0 && member.hasMuchToFree());
+                || (since.compareTo(BETWEEN_FOR_SPACE.multipliedBy(factor)) >= 0 && member.hasMuchToFree());
         boolean due = forRoom
                 || (since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.hasOutdatedSnapshots())
-                || bytes >= everyBytes
-                || (bytes > 0 && since.compareTo(every) >= 0);
+                || (bytes >= everyBytes && (factor == 1 || bytes >= 4 * cost))
+                || (bytes > 0 && since.dividedBy(factor).compareTo(every) >= 0);
         if (!due || since.compareTo(waitAfterFailure) < 0) {
             if (member.isShortOfRoom()) {
                 member.finishMakingRoom();

@@ -1,7 +1,8 @@
 package io.walnut.node.raft.state;
 
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
+import io.walnut.wal.io.FileChannelStorage;
+import io.walnut.wal.logs.ImageCapture;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import java.io.ByteArrayInputStream;
@@ -9,20 +10,101 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
-/** The named logs, as the replicated state of the group. */
-public final class LogsState implements ReplicatedState {
+/** The named logs, as the replicated state of the group, with their index files in {@code index/} of the group's directory. */
+public final class LogsState implements ReplicatedState, AutoCloseable {
+    public static final String DIRECTORY = "index";
+
     private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(10);
 
     private final List<LogIndex.Listener> listeners = new CopyOnWriteArrayList<>();
 
     /** Incomplete while an image is being loaded. */
     private volatile CompletableFuture<LogIndex> index = CompletableFuture.completedFuture(observed(new LogIndex()));
+
+    private final @Nullable Path directory;
+    private final long heapBatches;
+    private volatile Runnable wake = () -> {};
+
+    /** Belongs to the current index; null until that may have files. Written under the monitor. */
+    private volatile @Nullable IndexMaintenance maintenance;
+
+    private boolean closed; // guarded by this
+
+    /** Creates a state that keeps everything in the heap, and cannot load a snapshot that has index files. */
+    public LogsState() {
+        this.directory = null;
+        this.heapBatches = Long.MAX_VALUE;
+    }
+
+    /** @param heapBatches see {@link IndexMaintenance#HEAP_BATCHES} */
+    public LogsState(Path group, long heapBatches) {
+        this.directory = group.resolve(DIRECTORY);
+        this.heapBatches = heapBatches;
+    }
+
+    /** Returns whether the heap has so many batches that the state should be switched to the version with index files. */
+    public boolean needsIndexFiles() {
+        return IndexMaintenance.needsUpgrade(index(), heapBatches);
+    }
+
+    /** Returns what keeps the files of the current index, if it can have any. */
+    public Optional<IndexMaintenance> maintenance() {
+        return Optional.ofNullable(maintenance);
+    }
+
+    /** Sets what is called, from any thread, when {@link #maintain} has work to do. */
+    public void onWork(Runnable action) {
+        wake = action;
+    }
+
+    /** Makes an {@link IndexMaintenance#step}. Must not be called before the latest snapshot is loaded, whose files it would delete. */
+    public boolean maintain(long freeBytes) throws IOException {
+        IndexMaintenance current;
+        synchronized (this) {
+            if (maintenance == null && !closed && directory != null && index.state() == Future.State.SUCCESS) {
+                LogIndex logs = index.resultNow();
+                if (logs.version() >= LogIndex.FILES_VERSION) {
+                    attach(logs, null);
+                }
+            }
+            current = maintenance;
+        }
+        return current != null && current.step(freeBytes);
+    }
+
+    private synchronized void attach(LogIndex logs, @Nullable Path snapshot) throws IOException {
+        if (directory == null || closed) {
+            throw new IOException("the named logs have index files, but no open directory for them");
+        }
+        maintenance =
+                new IndexMaintenance(logs, FileChannelStorage.at(directory), snapshot, heapBatches, () -> wake.run());
+    }
+
+    private synchronized void detach() throws IOException {
+        IndexMaintenance old = maintenance;
+        maintenance = null;
+        if (old != null) {
+            old.close();
+        }
+    }
+
+    /** Closes the index files. */
+    @Override
+    public synchronized void close() throws IOException {
+        closed = true;
+        detach();
+    }
 
     /**
      * Returns the current index. After a snapshot has been installed, this is another object. Blocks while it is being loaded: an
@@ -85,19 +167,60 @@ public final class LogsState implements ReplicatedState {
     }
 
     @Override
+    public Capture capture() {
+        ImageCapture image = index().capture();
+        return new Capture() {
+            @Override
+            public long neededLsn() {
+                return image.neededLsn();
+            }
+
+            @Override
+            public List<String> linkFilesInto(Path snapshot) throws IOException {
+                image.linkFilesInto(snapshot);
+                return image.files();
+            }
+
+            @Override
+            public void writeTo(OutputStream out) throws IOException {
+                image.writeTo(out);
+            }
+
+            @Override
+            public void close() {
+                image.close();
+            }
+        };
+    }
+
+    @Override
     public void load(ByteBuffer image) throws IOException {
         byte[] bytes = new byte[image.remaining()];
         image.get(bytes);
         load(new ByteArrayInputStream(bytes));
     }
 
-    /** Releases the old index first, because the heap may not have room for two. */
     @Override
     public void load(InputStream image) throws IOException {
+        replace(image, null);
+    }
+
+    @Override
+    public void load(InputStream image, Path snapshot) throws IOException {
+        replace(image, snapshot);
+    }
+
+    /** Releases the old index first, because the heap may not have room for two. */
+    private void replace(InputStream image, @Nullable Path snapshot) throws IOException {
         var loading = new CompletableFuture<LogIndex>();
         index = loading;
         try {
-            loading.complete(observed(LogIndex.load(image)));
+            detach();
+            LogIndex loaded = observed(LogIndex.load(image));
+            if (loaded.fileCount() > 0) {
+                attach(loaded, snapshot);
+            }
+            loading.complete(loaded);
             listeners.forEach(LogIndex.Listener::replaced);
         } catch (MalformedException e) {
             loading.completeExceptionally(e);

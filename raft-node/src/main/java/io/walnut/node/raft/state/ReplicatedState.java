@@ -1,13 +1,16 @@
 package io.walnut.node.raft.state;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.List;
 
 /**
- * The deterministic state that commands change: the named logs, or something smaller in tests. One thread applies, saves and
- * loads.
+ * The deterministic state that commands change: the named logs, or something smaller in tests. One thread at a time applies,
+ * captures and loads.
  */
 public interface ReplicatedState {
 
@@ -22,8 +25,48 @@ public interface ReplicatedState {
     /** Returns the lowest LSN whose record may still be read, or {@code Long.MAX_VALUE} if there is none. */
     long neededLsn();
 
-    /** Writes the state. The same state always results in the same bytes. */
+    /** Writes the state. */
     void save(OutputStream out) throws IOException;
+
+    /** The state at one moment. Another thread writes it while commands are applied, and then closes it. */
+    interface Capture extends AutoCloseable {
+        /** Returns an LSN below which the captured state needs no record. */
+        long neededLsn();
+
+        /** Links the files that the saved state refers to into a directory, and returns their names. */
+        List<String> linkFilesInto(Path directory) throws IOException;
+
+        void writeTo(OutputStream out) throws IOException;
+
+        @Override
+        void close();
+    }
+
+    /** Captures the state for a snapshot. The default saves it into the heap, so a state that can be large must override this. */
+    default Capture capture() throws IOException {
+        long neededLsn = neededLsn();
+        var saved = new ByteArrayOutputStream();
+        save(saved);
+        return new Capture() {
+            @Override
+            public long neededLsn() {
+                return neededLsn;
+            }
+
+            @Override
+            public List<String> linkFilesInto(Path directory) {
+                return List.of();
+            }
+
+            @Override
+            public void writeTo(OutputStream out) throws IOException {
+                saved.writeTo(out);
+            }
+
+            @Override
+            public void close() {}
+        };
+    }
 
     /** Replaces the state with a saved one. */
     void load(ByteBuffer image) throws IOException;
@@ -31,5 +74,10 @@ public interface ReplicatedState {
     /** Replaces the state with the one in a stream. The default buffers it, so a state that can be large must override this. */
     default void load(InputStream image) throws IOException {
         load(ByteBuffer.wrap(image.readAllBytes()));
+    }
+
+    /** Like {@link #load(InputStream)}, for a state whose files are in the directory of its snapshot. */
+    default void load(InputStream image, Path snapshot) throws IOException {
+        load(image);
     }
 }

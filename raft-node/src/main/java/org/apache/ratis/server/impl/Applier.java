@@ -20,11 +20,13 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.StateMachine;
+import org.apache.ratis.util.function.CheckedSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Applies committed entries, in place of Ratis's updater. The thread that has committed an entry also applies it, unless that could
- * make it wait. A separate thread does whatever needs the disk: entries that are not in memory, configurations, and snapshots.
+ * make it wait. A separate thread does whatever needs the disk: entries that are not in memory, and configurations. A third
+ * one writes snapshots.
  * Ratis's updater always switches threads, and can miss a commit for 100 ms. See ADR 27. Thread-safe.
  */
 public final class Applier extends StateMachineUpdater {
@@ -48,6 +50,9 @@ public final class Applier extends StateMachineUpdater {
     private volatile long applied;
     private volatile boolean stopping;
     private volatile @Nullable Throwable failure;
+    private volatile boolean writing;
+    /** The thread of the last snapshot. */
+    private volatile @Nullable Thread writer;
     /** Whether the holder of the server's lock applies what it commits when it has released the lock. Guarded by that lock. */
     private boolean deferred;
 
@@ -55,6 +60,12 @@ public final class Applier extends StateMachineUpdater {
     public interface Commands {
         /** The command is valid only during the call. */
         ByteBuffer apply(long term, long index, ByteBuffer command);
+    }
+
+    /** A state machine that can go on applying while a snapshot is written. */
+    public interface Snapshots {
+        /** Called between two entries. The result must be called once; it writes the snapshot and returns its last index. */
+        CheckedSupplier<Long, IOException> beginSnapshot() throws IOException;
     }
 
     /** Access to the entries of a log that is cheaper than Ratis's. */
@@ -232,7 +243,7 @@ public final class Applier extends StateMachineUpdater {
     public void run() {
         while (failure == null && !stopping) {
             // Checked before each wait, because waiting for a lock consumes an unpark.
-            if (applied < log.getLastCommittedIndex() || reload.get() || snapshot.get() != null) {
+            if (applied < log.getLastCommittedIndex() || reload.get() || isSnapshotDue()) {
                 work();
             } else {
                 LockSupport.park(this);
@@ -263,7 +274,8 @@ public final class Applier extends StateMachineUpdater {
                     apply(Objects.requireNonNull(entry, "a committed entry is missing"));
                 }
             }
-            CompletableFuture<Long> asked = reload.get() || failure != null ? null : snapshot.getAndSet(null);
+            CompletableFuture<Long> asked =
+                    reload.get() || failure != null || writing ? null : snapshot.getAndSet(null);
             if (asked != null) {
                 takeSnapshot(asked);
             }
@@ -274,28 +286,53 @@ public final class Applier extends StateMachineUpdater {
         }
     }
 
+    private boolean isSnapshotDue() {
+        return snapshot.get() != null && !writing;
+    }
+
+    /** Captures the state, and leaves the rest to a thread of its own. */
     private void takeSnapshot(CompletableFuture<Long> asked) {
+        try {
+            CheckedSupplier<Long, IOException> write;
+            if (stateMachine instanceof Snapshots snapshots) {
+                write = snapshots.beginSnapshot();
+            } else {
+                long index = stateMachine.takeSnapshot();
+                write = () -> index;
+            }
+            writing = true;
+            writer = Thread.ofPlatform()
+                    .daemon()
+                    .name(server.getId() + "-snapshot")
+                    .start(() -> writeSnapshot(write, asked));
+        } catch (IOException | UncheckedIOException e) {
+            asked.completeExceptionally(e);
+        }
+    }
+
+    private void writeSnapshot(CheckedSupplier<Long, IOException> write, CompletableFuture<Long> asked) {
         int kept = RaftServerConfigKeys.Snapshot.retentionFileNum(
                 server.getRaftServer().getProperties());
         try {
-            long index = stateMachine.takeSnapshot();
-            turn.unlock(); // deleting files need not hold up entries
-            try {
-                stateMachine.getStateMachineStorage().cleanupOldSnapshots(new SnapshotRetentionPolicy() {
-                    @Override
-                    public int getNumSnapshotsRetained() {
-                        return kept;
-                    }
-                });
-            } finally {
-                turn.lock();
-            }
+            long index = write.get();
+            stateMachine.getStateMachineStorage().cleanupOldSnapshots(new SnapshotRetentionPolicy() {
+                @Override
+                public int getNumSnapshotsRetained() {
+                    return kept;
+                }
+            });
             if (index >= 0) {
                 var _ = log.purge(index);
             }
             asked.complete(index);
         } catch (IOException | UncheckedIOException e) {
             asked.completeExceptionally(e);
+        } catch (RuntimeException | Error e) {
+            failure = e;
+            asked.completeExceptionally(e);
+        } finally {
+            writing = false;
+            LockSupport.unpark(thread);
         }
     }
 
@@ -309,6 +346,10 @@ public final class Applier extends StateMachineUpdater {
         LockSupport.unpark(thread);
         if (!Thread.currentThread().equals(thread)) {
             thread.join();
+        }
+        Thread last = writer;
+        if (last != null) {
+            last.join();
         }
         turn.lock();
         try {
