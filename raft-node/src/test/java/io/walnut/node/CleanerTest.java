@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.cli.storage.ClusterHash;
 import io.walnut.cli.storage.StorageCommand;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.raft.Rot;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -128,6 +133,40 @@ class CleanerTest {
             Members.await(
                     "space is freed",
                     () -> cluster.member(1).storage().progress().freedBytes() > 50L * BUSY_BYTES);
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void anEmbeddedNodeJoinsItsSmallSegmentsByItself() throws Exception {
+        AtomicInteger records = new AtomicInteger();
+        try (Walnut walnut = EmbeddedWalnut.open(directory, Map.of("snapshot.every", "1s"), Walnut.builder())) {
+            walnut.createLog("quiet");
+            Path raft = directory.resolve("raft");
+            Path wal = raft.resolve(GroupDirectories.in(raft).getFirst().toString())
+                    .resolve("wal");
+            int most = 0;
+            for (int files = segments(wal); files > most - 10; files = segments(wal)) {
+                assertThat(files).as("segments without a join").isLessThan(200);
+                most = Math.max(most, files);
+                int before = files;
+                Members.await("a snapshot has begun another segment", () -> {
+                    walnut.append("quiet", Record.of(new byte[100]));
+                    records.incrementAndGet();
+                    return segments(wal) != before;
+                });
+            }
+        }
+        try (Walnut walnut = EmbeddedWalnut.open(directory)) {
+            assertThat(LogContractTest.values(walnut.read("quiet", 0))).hasSize(records.get());
+        }
+    }
+
+    private static int segments(Path wal) {
+        try {
+            return Rot.files(wal, ".seg").size();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
