@@ -40,6 +40,7 @@ final class SoakBench implements AutoCloseable {
     private static final String PAUSE_METRIC = "walnut_snapshot_pause_seconds";
     private static final int WARM_UP_ROUNDS = 5;
     private static final int CREATED_AT_ONCE = 1_000;
+    private static final int OPENED_AT_ONCE = 250;
     private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
     private static final Duration PROGRESS_EVERY = Duration.ofSeconds(10);
     private static final Duration PATIENCE = Duration.ofMinutes(5);
@@ -235,16 +236,21 @@ final class SoakBench implements AutoCloseable {
     /** Tails each idle log in a thread, until the client is closed. Returns when the node has all of these calls. */
     private List<CompletableFuture<?>> openTails(Walnut walnut) throws IOException, InterruptedException {
         List<CompletableFuture<?>> tails = new ArrayList<>();
-        for (int i = 0; i < plan.tails(); i++) {
-            LogReader tail = walnut.tail(idleLog(i), 0);
-            tails.add(CompletableFuture.supplyAsync(tail::next, Thread::startVirtualThread));
-        }
         long deadline = System.nanoTime() + PATIENCE.toNanos();
-        CompletableFuture<?> anyEnded = CompletableFuture.anyOf(tails.toArray(CompletableFuture[]::new));
-        while (probe.metric("walnut_tails_open") < plan.tails()) {
-            if (isDone(anyEnded, Duration.ofMillis(100)) || System.nanoTime() - deadline > 0) {
-                throw new IOException("the node does not have all " + plan.tails() + " tails; try fewer --tails");
+        while (tails.size() < plan.tails()) {
+            // In steps, because on a slow machine most of a large burst would time out and be sent again.
+            int from = tails.size();
+            while (tails.size() < Math.min(plan.tails(), from + OPENED_AT_ONCE)) {
+                LogReader tail = walnut.tail(idleLog(tails.size()), 0);
+                tails.add(CompletableFuture.supplyAsync(tail::next, Thread::startVirtualThread));
             }
+            CompletableFuture<?> anyEnded =
+                    CompletableFuture.anyOf(tails.subList(from, tails.size()).toArray(CompletableFuture[]::new));
+            do {
+                if (isDone(anyEnded, Duration.ofMillis(100)) || System.nanoTime() - deadline > 0) {
+                    throw new IOException("the node does not have all " + plan.tails() + " tails; try fewer --tails");
+                }
+            } while (probe.metric("walnut_tails_open") < tails.size());
         }
         return tails;
     }

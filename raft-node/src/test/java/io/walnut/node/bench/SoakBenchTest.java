@@ -84,7 +84,7 @@ class SoakBenchTest {
                         "soak",
                         "--stops=500,2k",
                         "--logs=20",
-                        "--tails=50",
+                        "--tails=300",
                         "--window=0.2",
                         "--dir=" + directory,
                         "--json=" + json,
