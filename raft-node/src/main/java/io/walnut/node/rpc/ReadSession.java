@@ -134,7 +134,7 @@ final class ReadSession implements AutoCloseable {
             long wantedMs = Math.max(SHORTEST_BEAT_MS, Integer.toUnsignedLong(request.getHeartbeatMs()));
             beatNanos = TimeUnit.MILLISECONDS.toNanos(wantedMs) - TailWaiters.TICK.toNanos(); // so that none is late
         }
-        try (TailWaiters.Waiter waiter = waiters.register(log.id(), !mayBeStale)) {
+        try (TailWaiters.Waiter waiter = waiters.register(log.id(), !mayBeStale, beatNanos)) {
             follow(log, request.getFromOffset(), mayBeStale, waiters, waiter);
         }
     }
@@ -171,9 +171,7 @@ final class ReadSession implements AutoCloseable {
                             ErrorCode.ERROR_CODE_UNAVAILABLE,
                             "this node " + stale.get() + ", and may miss new records; tail the log at another node");
                 }
-                if (beatNanos > 0) {
-                    waiter.wakeAt(sentNanos + beatNanos);
-                }
+                waiter.sentAt(sentNanos);
                 // Checked last: the calls above may wait for a lock, which consumes the unpark of a cancellation.
                 if (!client.isCancelled()) {
                     waiter.await();

@@ -3,12 +3,16 @@ package io.walnut.node.rpc;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.LogIndex;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.Map;
+import java.util.NavigableSet;
 import java.util.Queue;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -28,6 +32,15 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
     /** Holds each log at most once. */
     private final Queue<LogTails> changed = new ConcurrentLinkedQueue<>();
 
+    /**
+     * The tails with heartbeats, by the time at which to look at them again. A busy tail keeps postponing its heartbeat, and is moved
+     * only when it is looked at. Guarded by itself.
+     */
+    private final NavigableSet<Waiter> beating = new TreeSet<>(
+            Comparator.comparingLong((Waiter waiter) -> waiter.checkNanos).thenComparingLong(waiter -> waiter.number));
+
+    private final AtomicLong registrations = new AtomicLong();
+    private final long startNanos = System.nanoTime();
     private final AtomicBoolean replaced = new AtomicBoolean();
     private volatile boolean closed;
 
@@ -41,13 +54,18 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         private final Thread thread = Thread.currentThread();
         private final long logId;
         private final boolean leavesStaleNode;
+        private final long beatNanos;
+        private final long number = registrations.incrementAndGet();
         private volatile boolean woken;
-        private volatile boolean hasDeadline;
-        private volatile long deadlineNanos;
+        private volatile long sentNanos = System.nanoTime();
 
-        private Waiter(long logId, boolean leavesStaleNode) {
+        /** Relative to {@link #startNanos}, so that it can be compared. Guarded by {@link #beating}. */
+        private long checkNanos;
+
+        private Waiter(long logId, boolean leavesStaleNode, long beatNanos) {
             this.logId = logId;
             this.leavesStaleNode = leavesStaleNode;
+            this.beatNanos = beatNanos;
         }
 
         /** Must be called before the tail looks at its log. Any change after this call ends the next {@link #await}. */
@@ -55,10 +73,9 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
             woken = false;
         }
 
-        /** Makes {@link #await} return within a tick after this value of {@link System#nanoTime}. */
-        void wakeAt(long nanos) {
-            deadlineNanos = nanos;
-            hasDeadline = true;
+        /** Notes the {@link System#nanoTime} of the tail's last message, from which the time to its heartbeat counts. */
+        void sentAt(long nanos) {
+            sentNanos = nanos;
         }
 
         /** Waits until the tail may have something to do. Also returns if the thread is unparked or interrupted. */
@@ -77,6 +94,9 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         @Override
         public void close() {
             all.remove(this);
+            synchronized (beating) {
+                beating.remove(this);
+            }
             byLog.computeIfPresent(logId, (_, tails) -> {
                 tails.waiters.remove(this);
                 return tails.waiters.isEmpty() ? null : tails;
@@ -91,9 +111,18 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         logs.addListener(this);
     }
 
-    /** Registers the current thread as a tail of a log. */
-    Waiter register(long logId, boolean leavesStaleNode) {
-        Waiter waiter = new Waiter(logId, leavesStaleNode);
+    /**
+     * Registers the current thread as a tail of a log.
+     *
+     * @param beatNanos the tail is woken within a tick after it has sent nothing for this long; 0 for never
+     */
+    Waiter register(long logId, boolean leavesStaleNode, long beatNanos) {
+        Waiter waiter = new Waiter(logId, leavesStaleNode, beatNanos);
+        if (beatNanos > 0) {
+            synchronized (beating) {
+                beating.add(waiter); // the next tick moves it to its place
+            }
+        }
         byLog.compute(logId, (_, known) -> {
             LogTails tails = known != null ? known : new LogTails(ConcurrentHashMap.newKeySet(1), new AtomicBoolean());
             tails.waiters.add(waiter);
@@ -147,12 +176,19 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
     }
 
     private void tick(long nowNanos) {
-        boolean stale = logs.stale().isPresent();
-        for (Waiter waiter : all) {
-            boolean due =
-                    (stale && waiter.leavesStaleNode) || (waiter.hasDeadline && nowNanos - waiter.deadlineNanos >= 0);
-            if (due && !waiter.woken) {
-                waiter.wake();
+        if (logs.stale().isPresent()) {
+            all.stream().filter(waiter -> waiter.leavesStaleNode).forEach(Waiter::wake);
+        }
+        synchronized (beating) {
+            while (!beating.isEmpty() && beating.first().checkNanos <= nowNanos - startNanos) {
+                Waiter waiter = beating.removeFirst();
+                long leftNanos = waiter.sentNanos + waiter.beatNanos - nowNanos;
+                if (leftNanos <= 0) {
+                    waiter.wake();
+                    leftNanos = waiter.beatNanos;
+                }
+                waiter.checkNanos = nowNanos - startNanos + leftNanos;
+                beating.add(waiter);
             }
         }
     }

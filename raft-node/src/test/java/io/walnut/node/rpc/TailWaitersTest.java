@@ -51,7 +51,7 @@ class TailWaitersTest {
     private void follow(AtomicInteger end, Semaphore seen, int stay) {
         int next = 0;
         while (next < CHANGES && !waiters.isClosed()) {
-            try (TailWaiters.Waiter waiter = waiters.register(LOG, false)) {
+            try (TailWaiters.Waiter waiter = waiters.register(LOG, false, 0)) {
                 int until = Math.min(CHANGES, next + stay);
                 while (next < until && !waiters.isClosed()) {
                     waiter.reset();
