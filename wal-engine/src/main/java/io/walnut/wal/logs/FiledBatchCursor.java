@@ -37,6 +37,20 @@ final class FiledBatchCursor {
         return current < files.size() ? orInLaterFile(in(current).seek(logId, key, value)) : null;
     }
 
+    /** Like a search by offset, but first tries the file with an LSN, which saves the search among the files if it has the offset. */
+    @Nullable
+    Chunk seekNear(long offset, long likelyLsn) {
+        if (files.size() > 1) {
+            current = Math.min(files.size() - 1, IndexFiles.firstEndingAbove(files, likelyLsn));
+            IndexFileCursor guess = in(current);
+            Chunk batch = guess.seek(logId, SearchKey.OFFSET, offset);
+            if (batch != null && guess.logId() == logId && batch.baseOffset() <= offset) {
+                return batch;
+            }
+        }
+        return seek(SearchKey.OFFSET, offset);
+    }
+
     /** Goes to the next batch that ends above an offset, which must not be below the end of the current one. */
     @Nullable
     Chunk skipTo(long offset) {

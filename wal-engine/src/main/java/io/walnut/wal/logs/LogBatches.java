@@ -39,7 +39,7 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
             return true;
         }
         FiledBatchCursor cursor = cursor();
-        Chunk batch = cursor.seek(key, key == SearchKey.OFFSET ? live.next(value) : value);
+        Chunk batch = key == SearchKey.OFFSET ? seek(cursor, live.next(value)) : cursor.seek(key, value);
         while (batch != null && batch.baseOffset() < heapOffset) {
             if (live.include(batch) && !visitor.test(batch)) {
                 return false;
@@ -48,6 +48,12 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
             batch = next < heapOffset ? cursor.skipTo(next) : null;
         }
         return true;
+    }
+
+    /** Guesses the LSN of the offset as if the log had been written at a steady rate. */
+    private @Nullable Chunk seek(FiledBatchCursor cursor, long offset) {
+        double share = (double) (offset - info.startOffset()) / Math.max(1, info.endOffset() - info.startOffset());
+        return cursor.seekNear(offset, index.firstLsn() + (long) (share * (index.lastLsn() - index.firstLsn())));
     }
 
     private FiledBatchCursor cursor() {

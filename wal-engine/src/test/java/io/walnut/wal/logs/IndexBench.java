@@ -5,6 +5,7 @@ import io.walnut.wal.logs.Command.AppendItem;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +17,8 @@ import java.util.SplittableRandom;
 import java.util.stream.Stream;
 
 /**
- * Feeds the index of named logs directly, without a WAL, and prints what it costs at each power of ten. See PERFORMANCE.md.
+ * Feeds the index of named logs directly, without a WAL, and prints what it costs at each power of ten. Times are the
+ * processor time of its only thread. See PERFORMANCE.md.
  *
  * <p>Arguments: an empty directory, the number of batches, and the number of logs.
  */
@@ -57,14 +59,14 @@ public final class IndexBench {
         System.out.println("batches heap_mb files disk_mb capture_ms image_kb image_ms load_ms read_us batches_per_s");
         // Each stop is one command short of a flush, where the heap and the image are largest.
         for (long stop = 1_000_000; stop <= total; stop *= 10) {
-            long begin = System.nanoTime();
+            long begin = cpuNanos();
             long before = batches;
             fill(stop - BATCHES_PER_COMMAND);
-            double rate = (batches - before) * 1e9 / (System.nanoTime() - begin);
+            double rate = (batches - before) * 1e9 / (cpuNanos() - begin);
             double heapMb = (liveHeap() - empty) / 1e6;
 
             Path image = directory.resolve("image");
-            begin = System.nanoTime();
+            begin = cpuNanos();
             double captureMs;
             try (ImageCapture capture = index.capture();
                     OutputStream out = Files.newOutputStream(image)) {
@@ -138,7 +140,7 @@ public final class IndexBench {
     private static double median(int rounds, Task task) throws Exception {
         double[] millis = new double[rounds];
         for (int i = 0; i < rounds; i++) {
-            long begin = System.nanoTime();
+            long begin = cpuNanos();
             task.run();
             millis[i] = millisSince(begin);
         }
@@ -146,8 +148,12 @@ public final class IndexBench {
         return millis[rounds / 2];
     }
 
+    private static long cpuNanos() {
+        return ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+    }
+
     private static double millisSince(long nanos) {
-        return (System.nanoTime() - nanos) / 1e6;
+        return (cpuNanos() - nanos) / 1e6;
     }
 
     private static long liveHeap() {
