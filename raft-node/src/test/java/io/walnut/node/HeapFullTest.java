@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -30,10 +31,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Fills a node with a heap of 64 MiB and the default limit, in a process that ends if its heap overflows. */
 @Tag("slow")
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
 class HeapFullTest {
     private static final int MAX_ROUNDS = 1_000;
     private static final Record RECORD = Record.of(new byte[1]);
@@ -64,10 +67,11 @@ class HeapFullTest {
 
     @Test
     void logs() throws Exception {
+        LogSettings settings = LogSettings.KEEP_ALL.withMaxRecords(1); // so that fewer logs fill the heap
         fillAndSurvive(Kind.LOGS, round -> {
             List<CompletableFuture<?>> created = new ArrayList<>();
             for (int i = 0; i < 200; i++) {
-                created.add(walnut.createLogAsync(longName(200 * round + i)));
+                created.add(walnut.createLogAsync(longName(200 * round + i), settings));
             }
             CompletableFuture.allOf(created.toArray(CompletableFuture<?>[]::new))
                     .join();
