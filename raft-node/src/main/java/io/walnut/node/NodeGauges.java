@@ -125,9 +125,6 @@ final class NodeGauges {
                         .map(pause -> Sample.of(pause.toNanos() / 1e9))
                         .toList());
         metrics.gauge(
-                Metric.WALNUT_INDEX_HEAP_BATCHES,
-                () -> group.logs().pages().index().batchesInHeap());
-        metrics.gauge(
                 Metric.WALNUT_INDEX_FILES, () -> group.logs().pages().index().fileCount());
         metrics.gauge(
                 Metric.WALNUT_INDEX_SIZE_BYTES,

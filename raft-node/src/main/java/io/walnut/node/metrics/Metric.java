@@ -107,8 +107,7 @@ public enum Metric {
             STORAGE,
             GAUGE,
             "Time for which the last snapshot held up applying. Absent until this process has taken one."),
-    WALNUT_INDEX_HEAP_BATCHES(STORAGE, GAUGE, "Batches whose locations are in the heap, at about 8 bytes each."),
-    WALNUT_INDEX_FILES(STORAGE, GAUGE, "Index files with the locations of all other batches."),
+    WALNUT_INDEX_FILES(STORAGE, GAUGE, "Files of the index of batches, without their copies."),
     WALNUT_INDEX_SIZE_BYTES(STORAGE, GAUGE, "Size of the index files and their copies."),
     WALNUT_SNAPSHOT_SIZE_BYTES(
             STORAGE,

@@ -52,6 +52,10 @@ final class IndexThread implements AutoCloseable {
     }
 
     private boolean step() throws IOException {
+        if (state.wasUpgradedSinceSnapshot()) {
+            // An older release refuses the new snapshot. From an old one it would start, and skip the new commands.
+            snapshots.outdate();
+        }
         long repairs = repairs();
         try {
             return state.maintain(freeBytes.getAsLong());

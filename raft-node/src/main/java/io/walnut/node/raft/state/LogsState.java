@@ -39,6 +39,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     /** Belongs to the current index; null until that may have files. Written under the monitor. */
     private volatile @Nullable IndexMaintenance maintenance;
 
+    private volatile int snapshotVersion;
     private boolean closed; // guarded by this
 
     /** Creates a state that keeps everything in the heap, and cannot load a snapshot that has index files. */
@@ -56,6 +57,11 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     /** Returns whether the heap has so many batches that the state should be switched to the version with index files. */
     public boolean needsIndexFiles() {
         return IndexMaintenance.needsUpgrade(index(), heapBatches);
+    }
+
+    /** Returns whether the state is in the version with index files, but was in an earlier one when it was last saved or loaded. */
+    public boolean wasUpgradedSinceSnapshot() {
+        return snapshotVersion < LogIndex.FILES_VERSION && index().version() >= LogIndex.FILES_VERSION;
     }
 
     /** Returns what keeps the files of the current index, if it can have any. */
@@ -168,6 +174,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     @Override
     public Capture capture() {
+        snapshotVersion = index().version();
         ImageCapture image = index().capture();
         return new Capture() {
             @Override
@@ -220,6 +227,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
             if (loaded.fileCount() > 0) {
                 attach(loaded, snapshot);
             }
+            snapshotVersion = loaded.version();
             loading.complete(loaded);
             listeners.forEach(LogIndex.Listener::replaced);
         } catch (MalformedException e) {
