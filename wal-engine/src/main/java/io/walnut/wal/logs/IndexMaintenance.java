@@ -190,10 +190,51 @@ public final class IndexMaintenance implements Closeable {
                 progress = true;
                 index.counted(log, counted);
             } catch (UncheckedIOException e) {
-                index.withRemovals.add(log);
+                if (!lost.isEmpty() && recount(log)) {
+                    progress = true;
+                } else {
+                    index.withRemovals.add(log);
+                }
             }
         }
         return progress;
+    }
+
+    /** Without this, a log would keep the WAL for good even after its batches in a lost block have been removed. */
+    private boolean recount(LogState log) {
+        try {
+            return index.recount(log);
+        } catch (UncheckedIOException e) {
+            return false; // the log still needs the block
+        }
+    }
+
+    /**
+     * Corrects the number of dead batches in a file. It is too low if the index was saved before a removal had been counted, and the
+     * file would then never be rewritten.
+     */
+    private void countDead(IndexFile file, IntConsumer pace) {
+        var cursor = new IndexFileCursor(directory, file);
+        long logId = 0;
+        LiveOffsets live = null;
+        long read = 0;
+        long dead = 0;
+        for (Chunk batch = cursor.seek(0, SearchKey.OFFSET, 0); batch != null; batch = cursor.next()) {
+            if (cursor.logId() != logId) {
+                logId = cursor.logId();
+                live = offsetsToKeep(logId);
+            }
+            dead += live != null && live.include(batch) ? 0 : 1;
+            if (++read % (1 << 16) == 0) {
+                pace.accept(0); // the blocks have just been read, but the caller may want to stop
+            }
+        }
+        lock.lock();
+        try {
+            file.deadBatches = Math.max(file.deadBatches, dead);
+        } finally {
+            lock.unlock();
+        }
     }
 
     private void deleteUnused() throws IOException {
@@ -232,9 +273,11 @@ public final class IndexMaintenance implements Closeable {
         IndexFiles current = index.files();
         IndexMerge running = merge;
         if (running == null) {
-            List<IndexFile> inputs = IndexMerge.choose(current.list);
-            long bytes = 2 * inputs.stream().mapToLong(IndexFile::bytes).sum();
-            if (inputs.isEmpty() || bytes > freeBytes / 2 || inputs.stream().anyMatch(lost::contains)) {
+            List<IndexFile> inputs = IndexMerge.choose(
+                    current.list,
+                    files -> 2 * files.stream().mapToLong(IndexFile::bytes).sum() <= freeBytes / 2
+                            && files.stream().noneMatch(lost::contains));
+            if (inputs.isEmpty()) {
                 return false;
             }
             running = new IndexMerge(directory, inputs, this::offsetsToKeep);
@@ -342,17 +385,22 @@ public final class IndexMaintenance implements Closeable {
 
     /**
      * Verifies one of the {@link #files} and its copy, unless it has been replaced meanwhile. Damage is repaired by a later step,
-     * and one that has failed before is tried again.
+     * and one that has failed before is tried again. Also counts the dead batches of an intact file.
      *
      * @param pace is told the number of bytes after each read, and may block or throw
      */
     public void verify(String name, IntConsumer pace) {
         try (IndexFiles pinned = index.pinFiles()) {
             for (IndexFile file : pinned.list) {
-                if (file.name.equals(name) && (!directory.verify(file, pace) || lost.contains(file))) {
-                    lost.remove(file);
-                    wake.run();
+                if (!file.name.equals(name)) {
+                    continue;
                 }
+                if (!directory.verify(file, pace) || lost.contains(file)) {
+                    lost.remove(file);
+                } else {
+                    countDead(file, pace);
+                }
+                wake.run();
             }
         }
     }

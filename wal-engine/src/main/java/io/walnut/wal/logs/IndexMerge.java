@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Replaces adjacent index files with one that lacks their dead batches, in steps. For one thread. */
@@ -52,17 +53,19 @@ final class IndexMerge implements Closeable {
     /**
      * Chooses the files to merge next, if any: one that is mostly dead, or several of similar size. Each merge at least quadruples
      * the file in which a batch lies, so a batch is written only a few times, and there are only a few small files.
+     *
+     * @param possible whether these files can be merged now; if not, they do not hold up the others
      */
-    static List<IndexFile> choose(List<IndexFile> files) {
+    static List<IndexFile> choose(List<IndexFile> files, Predicate<List<IndexFile>> possible) {
         for (IndexFile file : files) {
-            if (file.liveBatches() < file.deadBatches) {
+            if (file.liveBatches() < file.deadBatches && possible.test(List.of(file))) {
                 return List.of(file);
             }
         }
         for (int from = 0; from + WIDTH <= files.size(); from++) {
             List<IndexFile> run = files.subList(from, from + WIDTH);
             var sizes = run.stream().mapToLong(IndexFile::liveBatches).summaryStatistics();
-            if (sizes.getSum() <= MAX_BATCHES && sizes.getMax() <= sizes.getSum() / 4) {
+            if (sizes.getSum() <= MAX_BATCHES && sizes.getMax() <= sizes.getSum() / 4 && possible.test(run)) {
                 return run;
             }
         }

@@ -4,6 +4,7 @@ import io.walnut.wal.logs.FiledBatches.Counted;
 import io.walnut.wal.logs.FiledBatches.Removal;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -120,9 +121,28 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
 
     /** Counts all pending removals, for this copy only. */
     void finishRemovals() {
-        for (FiledBatches filed = index.filed; filed != null && !filed.pending().isEmpty(); filed = index.filed) {
-            index.filed = filed.after(countRemoved((_, _) -> {}));
+        try {
+            for (FiledBatches filed = index.filed; filed != null && !filed.pending().isEmpty(); filed = index.filed) {
+                index.filed = filed.after(countRemoved((_, _) -> {}));
+            }
+        } catch (UncheckedIOException e) {
+            index.filed = countLive();
         }
+    }
+
+    /**
+     * Computes the figures from the live batches in files, which settles all pending removals. This takes longer than counting the
+     * removed ones, but works even if those are in a damaged block. Returns null if none is live.
+     */
+    @Nullable
+    FiledBatches countLive() {
+        BatchLocation first = firstFiled(live());
+        long[] bytes = {0};
+        boolean _ = visitFiles(live(), SearchKey.OFFSET, 0, batch -> {
+            bytes[0] += batch.bytes;
+            return true;
+        });
+        return first == null ? null : new FiledBatches(first.lsn(), first.timestampMs(), bytes[0], List.of());
     }
 
     /** Reads some of the batches that the first pending removal concerns, and passes on those that it has removed. */

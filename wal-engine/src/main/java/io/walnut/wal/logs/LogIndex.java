@@ -770,6 +770,14 @@ public final class LogIndex {
         }
     }
 
+    /** Settles the pending removals of a log with {@link LogBatches#countLive}. Returns false if it has got another one meanwhile. */
+    boolean recount(LogState log) {
+        LogBatches view = log.batches(files);
+        boolean replaced = log.replaceFiled(view.index().filed, view.countLive());
+        needed.update(log);
+        return replaced;
+    }
+
     void counted(LogState log, FiledBatches.Counted step) {
         if (log.counted(step)) {
             withRemovals.add(log);

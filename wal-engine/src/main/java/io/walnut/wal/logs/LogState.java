@@ -324,6 +324,16 @@ final class LogState extends BatchIndex {
         return hasPendingRemovals();
     }
 
+    /** Replaces the figures of the batches in files, unless a command has changed them meanwhile. Returns whether it has. */
+    @SuppressWarnings("ReferenceEquality") // each change creates a new object
+    synchronized boolean replaceFiled(@Nullable FiledBatches expected, @Nullable FiledBatches counted) {
+        if (filed != expected) {
+            return false;
+        }
+        filed = counted;
+        return true;
+    }
+
     /** Counts the pending removals of a {@link #copy}. */
     synchronized void finishRemovals(IndexFiles files) {
         if (hasPendingRemovals()) {

@@ -392,6 +392,73 @@ class IndexMaintenanceTest {
         assertThat(index.locate(1, end(1) / 2, 9000)).isEqualTo(heap.locate(1, end(1) / 2, 9000));
     }
 
+    /** Starts with three files of one log, the first of which has lost its first block in both instances. */
+    private void startWithALostBlock() throws Exception {
+        start(1, 1000);
+        fill(30, 100);
+        Map<String, byte[]> files = storage.contents();
+        String name = maintenance.files().getFirst();
+        requireNonNull(files.get(name))[100]++;
+        requireNonNull(files.get(name + ".copy"))[200]++;
+        reopen(files);
+        maintenance.verify(name, _ -> {});
+        maintain();
+        assertThat(maintenance.lostFiles()).containsExactly(name);
+    }
+
+    @Test
+    void aTrimPastALostBlockFreesTheWalAndDoesNotPreventImages() throws Exception {
+        startWithALostBlock();
+
+        apply(new Command.Trim(name(1), 0, end(1) / 2));
+        byte[] image = LogIndexModelTest.save(index);
+        maintain();
+
+        assertThat(index.neededLsn()).isEqualTo(heap.neededLsn());
+        assertThat(maintenance.lostFiles()).isEmpty();
+        assertSame(index, heap);
+        LogIndex loaded = LogIndex.load(new ByteArrayInputStream(image));
+        try (var _ = new IndexMaintenance(loaded, FaultyStorage.of(storage.contents()), null, 1000, () -> {})) {
+            assertSame(loaded, heap);
+        }
+    }
+
+    @Test
+    void deletingALogWithALostBlockFreesTheWalAndTheFiles() throws Exception {
+        startWithALostBlock();
+
+        apply(new Command.Delete(name(1), 0));
+        maintain();
+
+        assertThat(index.neededLsn()).isEqualTo(LogIndex.NEEDS_NONE);
+        assertThat(storage.list()).isEmpty();
+    }
+
+    @Test
+    void aLostBlockDoesNotKeepTheOtherFilesFromBeingMerged() throws Exception {
+        startWithALostBlock();
+
+        fill(2 * IndexMerge.WIDTH, 1000);
+
+        assertThat(index.fileCount()).isLessThan(IndexMerge.WIDTH);
+    }
+
+    @Test
+    void verifyingAFileFindsTheDeadBatchesThatARestartLeftUncounted() throws Exception {
+        start(1, 5_000);
+        apply(new Command.Create(0, "quiet"));
+        apply(new Command.Append(0, List.of(item(2, 1))));
+        fill(10, 1000);
+        apply(new Command.Delete(name(1), 0));
+        reopen(storage.contents());
+
+        maintenance.files().forEach(file -> maintenance.verify(file, _ -> {}));
+        maintain();
+
+        assertThat(maintenance.bytesOnDisk()).isEqualTo(2 * IndexFile.BLOCK_BYTES);
+        assertSame(index, heap);
+    }
+
     @Test
     void aFullDiskLeavesTheBatchesInTheHeapAndNoFileBehind() throws Exception {
         start(5, 100);

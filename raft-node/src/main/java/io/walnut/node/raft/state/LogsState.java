@@ -78,8 +78,9 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
     public boolean maintain(long freeBytes) throws IOException {
         IndexMaintenance current;
         synchronized (this) {
-            if (maintenance == null && !closed && directory != null && index.state() == Future.State.SUCCESS) {
-                LogIndex logs = index.resultNow();
+            CompletableFuture<LogIndex> loaded = index;
+            if (maintenance == null && !closed && directory != null && loaded.state() == Future.State.SUCCESS) {
+                LogIndex logs = loaded.resultNow();
                 if (logs.version() >= LogIndex.FILES_VERSION) {
                     attach(logs, null);
                 }
