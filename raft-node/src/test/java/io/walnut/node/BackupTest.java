@@ -31,6 +31,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -237,6 +238,136 @@ class BackupTest {
         assertThat(refusedRestore(1, "--to-time=2001-01-01")).contains("had no logs");
     }
 
+    /** Restarts the node so that it switches to index files at 40 batches. */
+    private void restartWithIndexFiles() throws Exception {
+        source.stop(1);
+        source.start(1, source.config(1, "test", directory.resolve("n1"), Map.of("index.heap-batches", "10")));
+        source.awaitReady();
+    }
+
+    /** Appends single records until the log has so many, and returns the time of the last. */
+    private Instant appendUpTo(int records) throws InterruptedException {
+        Instant last = Instant.EPOCH;
+        for (long offset = walnut.describe("orders").endOffset(); offset < records; offset++) {
+            last = walnut.append("orders", record("order " + offset)).timestamp();
+        }
+        return pass(last);
+    }
+
+    private void awaitIndexFile() throws InterruptedException {
+        walnut.createLog("filler");
+        MemberIndexFiles.appendUntilInUse(directory.resolve("n1"), () -> walnut.append("filler", record("x")));
+    }
+
+    private void deleteLogsAndIndexFiles() throws InterruptedException {
+        walnut.delete("orders");
+        walnut.delete("filler");
+        Path data = directory.resolve("n1");
+        Members.await("the index files are deleted", () -> MemberIndexFiles.in(data).isEmpty());
+    }
+
+    private static List<String> orders(int count) {
+        return IntStream.range(0, count)
+                .mapToObj(offset -> offset == 0 ? "first order" : "order " + offset)
+                .toList();
+    }
+
+    private String description(JsonNode backup) throws IOException {
+        return Files.readString(backups.resolve("backups", backup.get("id").asText()));
+    }
+
+    private List<JsonNode> indexFiles(JsonNode backup) throws IOException {
+        return new ObjectMapper()
+                .readTree(description(backup).lines().toList().getLast())
+                .get("files")
+                .valueStream()
+                .filter(stored -> stored.at("/file/name").asText().endsWith(".batches"))
+                .toList();
+    }
+
+    private Path firstBlock(JsonNode stored) {
+        return backups.resolve("blocks", stored.at("/blocks/0").asText());
+    }
+
+    @Test
+    void indexFilesAreBackedUpOnceVerifiedAndPruned() throws Exception {
+        restartWithIndexFiles();
+        appendUpTo(45);
+        awaitIndexFile();
+        JsonNode first = create();
+        assertThat(description(first)).startsWith("walnut-backup 2 ");
+
+        List<JsonNode> files = indexFiles(first);
+        Path block = firstBlock(files.getFirst());
+        byte[] intact = Files.readAllBytes(block);
+        Files.write(block, new byte[intact.length]);
+        appendUpTo(46);
+        JsonNode second = create();
+        assertThat(indexFiles(second)).contains(files.getFirst());
+        assertThat(run(7, "backup", "verify", backups))
+                .as("the block was not stored again")
+                .contains(block.getFileName() + " does not match its hash");
+        assertThat(refusedRestore(7, only(second))).contains("nothing was restored");
+
+        Files.write(block, intact);
+        run(0, "backup", "prune", backups, "--keep=1");
+        run(0, "backup", "verify", backups);
+        assertThat(restored(only(second))).isEqualTo(orders(46));
+
+        deleteLogsAndIndexFiles();
+        assertThat(description(create())).startsWith("walnut-backup 1 ");
+        run(0, "backup", "prune", backups, "--keep=1");
+        assertThat(block).doesNotExist();
+    }
+
+    @Test
+    void aRestoreReplaysAcrossTheSwitchToIndexFilesAndOnTopOfThem() throws Exception {
+        restartWithIndexFiles();
+        assertThat(description(create())).startsWith("walnut-backup 1 ");
+        Instant beforeSwitch = appendUpTo(20);
+        appendUpTo(45);
+        awaitIndexFile();
+        Instant afterSwitch = appendUpTo(50);
+        long index = walnut.status().appliedIndex();
+        appendUpTo(55);
+        assertThat(indexFiles(create())).isNotEmpty();
+        Instant onTop = appendUpTo(70);
+        walnut.trim("orders", 60);
+        appendUpTo(71);
+        create();
+
+        assertThat(restored("--to-time=" + beforeSwitch)).isEqualTo(orders(20));
+        assertThat(restored("--to-time=" + afterSwitch)).isEqualTo(orders(50));
+        assertThat(restored("--to-index=" + index)).isEqualTo(orders(50));
+        assertThat(restored("--to-time=" + onTop)).isEqualTo(orders(70));
+    }
+
+    @Test
+    void aCloneKeepsTheIndexFilesThatTheOriginalDeletes() throws Exception {
+        restartWithIndexFiles();
+        appendUpTo(45);
+        awaitIndexFile();
+        Path clone = directory.resolve("clone");
+        String endpoints = json(
+                        "cluster",
+                        "clone",
+                        clone,
+                        "--nodes=1",
+                        "--endpoints",
+                        source.endpoints(),
+                        "--set=wal.segment-size=16MiB")
+                .get("endpoints")
+                .asText();
+        deleteLogsAndIndexFiles();
+
+        assertThat(MemberIndexFiles.in(clone.resolve("n1/data"))).isNotEmpty();
+        try (Members copy = new Members(1);
+                Walnut client = Walnut.connect(endpoints)) {
+            copy.start(1, NodeConfig.load(clone.resolve("n1/walnut.yaml"), Map.of(), Map.of()));
+            assertThat(LogContractTest.values(client.read("orders", 0))).isEqualTo(orders(45));
+        }
+    }
+
     private static Instant pass(Instant time) throws InterruptedException {
         Members.await("the clock moves", () -> Instant.now().isAfter(time.plusMillis(1)));
         return time;
@@ -261,7 +392,7 @@ class BackupTest {
         String text = Files.readString(description);
         Files.writeString(description, text.replace("n1", "n2"));
         assertThat(run(7, "backup", "ls", backups)).contains("does not match its checksum");
-        Files.writeString(description, text.replace("walnut-backup 1", "walnut-backup 2"));
+        Files.writeString(description, text.replace("walnut-backup 1", "walnut-backup 3"));
         assertThat(refusedRestore(1, only(first))).contains("use a newer Walnut");
     }
 

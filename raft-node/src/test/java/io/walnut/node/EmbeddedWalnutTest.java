@@ -14,6 +14,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,8 @@ class EmbeddedWalnutTest {
         private Service() {}
 
         public static void main(String[] args) {
-            try (Walnut walnut = EmbeddedWalnut.open(Path.of(args[0]))) {
+            Map<String, String> settings = Map.of("index.heap-batches", "10", "snapshot.every", "1s");
+            try (Walnut walnut = EmbeddedWalnut.open(Path.of(args[0]), settings, Walnut.builder())) {
                 Log log = walnut.log("numbers");
                 long from = log.createIfAbsent(LogSettings.KEEP_ALL).endOffset();
                 for (long offset = from; offset < from + Long.parseLong(args[1]); offset++) {
@@ -63,6 +65,8 @@ class EmbeddedWalnutTest {
         Process service = start(data, 1_000_000);
         try {
             assertThat(service.inputReader(UTF_8).lines().anyMatch("acknowledged 99"::equals))
+                    .isTrue();
+            assertThat(service.inputReader(UTF_8).lines().anyMatch(_ -> MemberIndexFiles.areInASnapshot(data)))
                     .isTrue();
             assertThat(tcpSockets(service.pid())).isEmpty();
             service.destroyForcibly().waitFor();

@@ -50,9 +50,11 @@ public final class Members implements AutoCloseable {
     }
 
     NodeConfig config(int n, String clusterId, Path data) throws ConfigException {
-        return NodeConfig.load(
-                null,
-                Map.of(),
+        return config(n, clusterId, data, Map.of());
+    }
+
+    NodeConfig config(int n, String clusterId, Path data, Map<String, String> more) throws ConfigException {
+        Map<String, String> settings = new HashMap<>(
                 Map.of(
                         "node.id",
                         "n" + n,
@@ -70,6 +72,8 @@ public final class Members implements AutoCloseable {
                         "" + port(n, 2),
                         "wal.segment-size",
                         "16MiB"));
+        settings.putAll(more);
+        return NodeConfig.load(null, Map.of(), settings);
     }
 
     public void startAll(Path directory) throws ConfigException, StartException, InterruptedException {

@@ -4,6 +4,7 @@ import static io.walnut.node.LogContractTest.record;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.cli.storage.ClusterHash;
 import io.walnut.client.Log;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
@@ -21,6 +22,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -148,6 +150,41 @@ class PromoteTest {
             members.start(3, written(3));
             assertHolds(members, "a", "b", "c");
             assertThat(promote(1, data, members.peers())).contains("already belongs to a member of a cluster");
+        }
+    }
+
+    @Test
+    void indexFilesOfEmbeddedLogsSurviveAReopeningAndReachTheOtherMembers() throws Exception {
+        Map<String, String> settings =
+                Map.of("wal.segment-size", "16MiB", "raft.election-timeout", "100ms", "index.heap-batches", "10");
+        List<String> expected = new ArrayList<>(List.of("a", "b"));
+        try (Walnut walnut = EmbeddedWalnut.open(data, settings, Walnut.builder())) {
+            MemberIndexFiles.appendUntilInUse(data, () -> {
+                expected.add("order " + expected.size());
+                walnut.append("orders", record(expected.getLast()));
+            });
+        }
+        Map<String, String> withSnapshots = new HashMap<>(settings);
+        withSnapshots.put("snapshot.every", "1s");
+        try (Walnut walnut = EmbeddedWalnut.open(data, withSnapshots, Walnut.builder())) {
+            assertThat(LogContractTest.values(walnut.read("orders", 0))).isEqualTo(expected);
+            Members.await("a snapshot has an index file", () -> {
+                expected.add("order " + expected.size());
+                walnut.append("orders", record(expected.getLast()));
+                return MemberIndexFiles.areInASnapshot(data);
+            });
+        }
+
+        try (Members members = new Members(2)) {
+            promote(0, data, members.peers());
+            members.start(1, written(1));
+            members.start(2, written(2));
+            members.awaitReady();
+            assertHolds(members, expected.toArray(String[]::new));
+            assertThat(MemberIndexFiles.in(written(2).dataDir())).isNotEmpty();
+            try (Walnut walnut = Walnut.connect(members.endpoints())) {
+                assertThat(ClusterHash.of(walnut).agrees()).isTrue();
+            }
         }
     }
 

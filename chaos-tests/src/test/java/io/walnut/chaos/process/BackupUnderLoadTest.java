@@ -35,7 +35,7 @@ class BackupUnderLoadTest {
         long index;
         String hash;
         try (LocalCluster cluster =
-                        LocalCluster.create(directory.resolve("original"), LocalCluster.Settings.ofNodes(3));
+                        LocalCluster.create(directory.resolve("original"), LocalCluster.Settings.ofNodes(3).with("index.heap-batches", "20"));
                 Walnut walnut = started(cluster)) {
             NumberedLoad.fill(walnut, 100);
             try (NumberedLoad load = new NumberedLoad(walnut)) {
@@ -60,6 +60,9 @@ class BackupUnderLoadTest {
             assertThat(ClusterHash.of(walnut).hash()).isNotEqualTo(hash);
         }
         run("backup", "verify", backups);
+        String last =
+                Collections.max(List.of(backups.resolve("backups").toFile().list()));
+        assertThat(backups.resolve("backups", last)).content().contains(".batches");
 
         String first =
                 Collections.min(List.of(backups.resolve("backups").toFile().list()));

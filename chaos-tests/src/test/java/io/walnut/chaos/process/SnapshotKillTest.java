@@ -62,6 +62,7 @@ class SnapshotKillTest {
                 directory,
                 LocalCluster.Settings.ofNodes(3)
                         .with("wal.segment-size", "16MiB")
+                        .with("index.heap-batches", "20")
                         .with("raft.election-timeout", "2s"));
         walnut = BackupUnderLoadTest.started(cluster);
     }
@@ -81,6 +82,9 @@ class SnapshotKillTest {
                 snapshotRound(anyNode());
             }
             load.verifyAt(cluster.nodes());
+        }
+        for (NodeLayout node : cluster.nodes()) {
+            assertThat(files(node.id(), "index")).as("index files of %s", node.id()).isNotEmpty();
         }
     }
 

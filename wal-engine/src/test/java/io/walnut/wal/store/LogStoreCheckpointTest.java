@@ -58,6 +58,33 @@ class LogStoreCheckpointTest {
     }
 
     @Test
+    void aCheckpointKeepsItsIndexFilesWhenTheStoreDeletesThem() throws Exception {
+        store.close();
+        store = LogStore.open(root.resolve("store"), OPTIONS.withHeapBatches(3));
+        store.create("a");
+        for (int i = 0; i < 20; i++) {
+            store.append(batch("a", "record " + i));
+            store.upkeep();
+        }
+        store.trim("a", 5); // not yet counted in the files
+        List<String> before = LogStoreTest.contents(store, "a");
+
+        store.checkpoint(target);
+        store.delete("a");
+        for (int round = 0; round < 3; round++) { // two images, and then the files that only older ones named
+            store.upkeep();
+        }
+
+        assertThat(root.resolve("store")).isDirectoryNotContaining("glob:**.batches*");
+        assertThat(target).isDirectoryContaining("glob:**.batches");
+        try (LogStore copy = LogStore.open(target, OPTIONS)) {
+            assertThat(LogStoreTest.contents(copy, "a")).isEqualTo(before).hasSize(15);
+            copy.upkeep();
+            assertThat(target).isDirectoryContaining("glob:**.batches.copy");
+        }
+    }
+
+    @Test
     void aCheckpointIsAStoreAsThisOneWas() throws Exception {
         store.create("a");
         store.create("b");

@@ -7,7 +7,9 @@ import io.walnut.wal.Batch;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
+import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -97,6 +99,53 @@ class LogStoreImagesTest {
             bytes[at] ^= 4;
             Files.write(newest, bytes);
             assertLogs(4);
+        }
+    }
+
+    @Test
+    void theOlderImageKeepsIndexFilesThatHaveBeenMergedSince() throws Exception {
+        LogStoreOptions options = OPTIONS.withHeapBatches(2);
+        List<String> expected = List.of();
+        List<Path> ofOlderImage = List.of();
+        for (int batches : List.of(10, 30)) {
+            ofOlderImage = indexFiles();
+            try (LogStore store = LogStore.open(directory, options)) {
+                for (int i = 0; i < batches; i++) {
+                    store.append(LogStoreTest.batch("log0", batches + "-" + i));
+                    store.upkeep();
+                }
+                expected = LogStoreTest.contents(store, "log0");
+            }
+        }
+        assertThat(expected).hasSize(40);
+        assertThat(namedBy(images().getLast())).isNotEmpty().doesNotContain(ofOlderImage.getLast());
+        assertThat(ofOlderImage).isNotEmpty().isSubsetOf(indexFiles());
+
+        byte[] bytes = Files.readAllBytes(images().getLast());
+        bytes[bytes.length - 1]++;
+        Files.write(images().getLast(), bytes);
+        for (int life = 0; life < 3; life++) {
+            try (LogStore store = LogStore.open(directory, options)) {
+                store.upkeep();
+                assertThat(LogStoreTest.contents(store, "log0")).isEqualTo(expected);
+                store.create("later" + life);
+            }
+        }
+        assertThat(indexFiles()).containsExactlyElementsOf(namedBy(images().getLast()));
+    }
+
+    private List<Path> namedBy(Path image) throws Exception {
+        try (InputStream in = Files.newInputStream(image)) {
+            in.skipNBytes(HEADER_BYTES);
+            return LogIndex.filesOf(in).stream().map(directory::resolve).toList();
+        }
+    }
+
+    private List<Path> indexFiles() throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.filter(file -> file.toString().endsWith(".batches"))
+                    .sorted()
+                    .toList();
         }
     }
 
