@@ -96,6 +96,7 @@ class SoakBenchTest {
         assertThat(result.path("stops").findValuesAsText("records")).containsExactly("500", "2000");
         for (JsonNode stop : result.path("stops")) {
             assertThat(stop.path("heap_mb").isNumber()).isTrue();
+            assertThat(stop.path("snapshot_pause_ms").isNumber()).isTrue();
             for (String field : List.of(
                     "restart_s", "snapshot_append_ms", "first_read_ms", "warm_read_ms", "descriptors", "disk_mb")) {
                 assertThat(stop.path(field).asDouble()).as(field).isPositive();
