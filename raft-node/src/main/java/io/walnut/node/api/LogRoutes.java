@@ -12,6 +12,7 @@ import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -65,7 +66,14 @@ record LogRoutes(NodeLogs logs) {
 
     private void describe(Call call, ObjectNode answer) throws ApiException {
         String name = call.query().log();
-        LogDetails details = logs.details(name).orElseThrow(() -> notFound(name));
+        LogDetails details;
+        try {
+            details = logs.details(name).orElseThrow(() -> notFound(name));
+        } catch (UncheckedIOException e) {
+            throw new ApiException(
+                    ApiException.Code.UNAVAILABLE,
+                    "this node cannot read its index of the log; ask another, and see 'walnut cluster damage'");
+        }
         LogPolicy policy = logs.policy(details.info().id());
         put(details.info(), answer);
         answer.put("bytes", details.bytes())

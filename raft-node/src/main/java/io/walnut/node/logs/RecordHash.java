@@ -6,6 +6,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -46,8 +47,12 @@ public final class RecordHash {
     /** Hashes the records of the entries up to {@code index}. Stops before {@code to}, or after about {@code maxBytes}. */
     public static Sum of(Pages pages, long index, Position from, Position to, long maxBytes) throws IOException {
         RecordHash hash = new RecordHash(pages, index, maxBytes);
-        Position next = hash.addLogs(from, to);
-        return new Sum(next, hash.records, hash.high, hash.low);
+        try {
+            Position next = hash.addLogs(from, to);
+            return new Sum(next, hash.records, hash.high, hash.low);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
     }
 
     private Position addLogs(Position from, Position to) throws IOException {

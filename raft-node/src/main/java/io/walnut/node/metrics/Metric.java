@@ -113,7 +113,8 @@ public enum Metric {
             STORAGE,
             GAUGE,
             "Size of the latest snapshot, including the segments that it shares with the WAL. Absent until there is one."),
-    WALNUT_WAL_DAMAGED_PLACES(STORAGE, GAUGE, "Places of the log that are damaged and not yet repaired."),
+    WALNUT_WAL_DAMAGED_PLACES(
+            STORAGE, GAUGE, "Places of the log, and index files, that are damaged and not yet repaired."),
     WALNUT_WAL_LOST_RANGES(STORAGE, GAUGE, "Ranges of entries that no member has."),
     WALNUT_WAL_REPAIRED_ENTRIES(STORAGE, GAUGE, "Entries fetched from other members for repairs since the start."),
     WALNUT_WAL_CORRUPT_RANGES_TOTAL(STORAGE, COUNTER, "Reads that found damaged bytes."),

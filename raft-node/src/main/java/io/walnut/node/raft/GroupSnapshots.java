@@ -50,6 +50,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     /** Takes a snapshot and holds it for a backup. */
     public HeldSnapshots.Held hold(long id) throws IOException, InterruptedException {
         held().release(id);
+        requireIndex(); // the check of gaps cannot end without it
         awaitCheckOfGaps();
         long findings = stateMachine.damage().findings();
         requireWhole(findings);
@@ -78,11 +79,18 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     /** Entries that a repair could not get are gaps with good checksums, which a backup would take for cleaned ones. */
     private void requireWhole(long findingsBefore) throws WalCorruptException {
+        requireIndex();
         Damage damage = stateMachine.damage();
         if (damage.uncheckedLogs().get() > 0 || damage.places() > 0 || damage.findings() != findingsBefore) {
             throw new WalCorruptException(
                     "its log lacks entries; ask another node, or wait for the repair. If 'walnut cluster damage'"
                             + " lists them as lost, run 'walnut cluster accept-loss' first");
+        }
+    }
+
+    private void requireIndex() throws WalCorruptException {
+        if (!stateMachine.keeper.lostIndexFiles().isEmpty()) {
+            throw new WalCorruptException("it has lost an index file; ask another node, or wait for the repair");
         }
     }
 

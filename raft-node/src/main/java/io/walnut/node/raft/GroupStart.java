@@ -169,7 +169,7 @@ final class GroupStart {
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
-        interceptors.add(stateMachine.keeper.peerCalls());
+        interceptors.addAll(stateMachine.keeper.peerCalls());
         interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
         interceptors.add(FollowerNote.from(() -> new FollowerNote(
                 room.problem().isPresent(), LogIndex.VERSION, alarms.heapLimitBytes(), alarms.vitals())));

@@ -338,9 +338,9 @@ public final class RaftGroupNode implements AutoCloseable {
         return watch.stale();
     }
 
-    /** Number of damaged places in the log that are not repaired yet. */
+    /** Number of damaged places in the log, and of lost index files, that are not repaired yet. */
     public int damagedPlaces() {
-        return stateMachine.damage().places();
+        return stateMachine.damage().places() + storage().lostIndexFiles().size();
     }
 
     /** Number of ranges of entries that no member has, and whose loss has not been accepted. */

@@ -22,6 +22,7 @@ import io.walnut.protocol.v1.DeleteLogRequest;
 import io.walnut.protocol.v1.DeleteLogResponse;
 import io.walnut.protocol.v1.DescribeLogRequest;
 import io.walnut.protocol.v1.DescribeLogResponse;
+import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.FenceLogRequest;
 import io.walnut.protocol.v1.FenceLogResponse;
 import io.walnut.protocol.v1.FindOffsetRequest;
@@ -46,10 +47,14 @@ import io.walnut.protocol.v1.TrimLogResponse;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
+import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 
 /** The gRPC service for named logs. Its handlers run in virtual threads and may block. */
 final class LogService extends LogServiceGrpc.LogServiceImplBase implements AutoCloseable {
@@ -131,7 +136,30 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     }
 
     private LogDetails details(String log) throws RequestException {
-        return logs.details(log).orElseThrow(() -> RequestException.notFound(log));
+        return fromIndex(log, () -> logs.details(log));
+    }
+
+    private LogDetails detailsAfterChange(String log) throws RequestException {
+        try {
+            return details(log);
+        } catch (RequestException e) {
+            throw e.detail().getCode() == ErrorCode.ERROR_CODE_NODE_FAILED
+                    ? new RequestException(
+                            e.detail().toBuilder().setMayHaveBeenApplied(true).build())
+                    : e;
+        }
+    }
+
+    /** Runs a query that may read index files. If this node cannot read them, another one can. */
+    private static <T> T fromIndex(String log, Supplier<Optional<T>> query) throws RequestException {
+        try {
+            return query.get().orElseThrow(() -> RequestException.notFound(log));
+        } catch (UncheckedIOException e) {
+            throw RequestException.of(
+                    ErrorCode.ERROR_CODE_NODE_FAILED,
+                    "this node cannot read its index of log '" + log + "': "
+                            + Objects.requireNonNull(e.getCause()).getMessage());
+        }
     }
 
     @Override
@@ -193,7 +221,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
                     new Command.Configure(0, name, request.getLogId(), false, Settings.changes(request.getSettings()));
             return AlterLogResponse.newBuilder()
                     .setLog(change(name, alter))
-                    .setDetails(Settings.protocol(details(name), logs))
+                    .setDetails(Settings.protocol(detailsAfterChange(name), logs))
                     .build();
         });
     }
@@ -210,7 +238,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
                         + log.name() + " --compact-by-key");
             }
             wait.forCompaction(logs.compact(log.id()));
-            LogDetails details = details(log.name());
+            LogDetails details = detailsAfterChange(log.name());
             return CompactLogResponse.newBuilder()
                     .setLog(Outcomes.protocol(details.info()))
                     .setDetails(Settings.protocol(details, logs))
@@ -266,8 +294,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         answer(client, () -> {
             LogInfo log = lookup.find(request.getLog(), Command.ANY_LOG, request.getConsistency());
             return FindOffsetResponse.newBuilder()
-                    .setOffset(logs.offsetAt(log.id(), request.getTimestampMs())
-                            .orElseThrow(() -> RequestException.notFound(log.name())))
+                    .setOffset(fromIndex(log.name(), () -> logs.offsetAt(log.id(), request.getTimestampMs())))
                     .build();
         });
     }

@@ -11,6 +11,7 @@ import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.store.StoreIndexCheck;
 import io.walnut.wal.tool.WalLook;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -125,7 +126,8 @@ public final class WalCommand implements Runnable {
     @Command(
             name = "verify",
             mixinStandardHelpOptions = true,
-            description = "Read and verify every record. Exit code 0: the log is good; 7: it is damaged.")
+            description = "Read and verify every record, and the index files of an embedded store of named logs."
+                    + " Exit code 0: the log is good; 7: it is damaged.")
     static final class Verify extends Verb implements PrintingCommand {
         @Override
         void look(Path log, PrintWriter out) throws IOException {
@@ -137,6 +139,10 @@ public final class WalCommand implements Runnable {
                 WalReport.print(log, verified.report(), form.output(), read, out);
                 if (form.output() == Output.TABLE) {
                     out.println("verified " + verified.records() + " records, " + verified.payloadBytes() + " bytes");
+                }
+                int indexFiles = StoreIndexCheck.verify(log);
+                if (indexFiles > 0 && form.output() == Output.TABLE) {
+                    out.println("verified " + indexFiles + " index files");
                 }
             } catch (WalCorruptException e) {
                 e.report().ifPresent(report -> WalReport.print(log, report, form.output(), Map.of(), out));

@@ -21,13 +21,18 @@ record FiledBatches(long firstLsn, long firstTimestampMs, long bytes, List<Remov
      *
      * @param offsets where to look for them
      * @param heapOffset the batches from here on were in the heap at that time, and have been counted
+     * @param recounts whether it adds up the batches that are left, instead of subtracting the removed ones
      */
-    record Removal(LiveOffsets before, LiveOffsets after, OffsetRanges offsets, long heapOffset) {}
+    record Removal(LiveOffsets before, LiveOffsets after, OffsetRanges offsets, long heapOffset, boolean recounts) {
+        Removal(LiveOffsets before, LiveOffsets after, OffsetRanges offsets, long heapOffset) {
+            this(before, after, offsets, heapOffset, false);
+        }
+    }
 
     /**
      * The outcome of a step on the first pending removal.
      *
-     * @param bytes total length of the removed batches that the step has found
+     * @param bytes total length of the removed batches that the step has found, or minus that of the recounted ones
      * @param rest what is left to do, or null
      * @param first if nothing is left to do, the first live batch in the files; null if there is none
      */
@@ -48,6 +53,15 @@ record FiledBatches(long firstLsn, long firstTimestampMs, long bytes, List<Remov
             all.add(removal);
         }
         return new FiledBatches(firstLsn, firstTimestampMs, bytes, List.copyOf(all));
+    }
+
+    /** Replaces the pending removals with one that counts the live batches from zero, and so does not need the removed ones. */
+    FiledBatches recounting(LiveOffsets live, long heapOffset) {
+        LiveOffsets before = pending.getFirst().before;
+        OffsetRanges all =
+                new OffsetRanges.Builder().add(before.start(), heapOffset).build();
+        return new FiledBatches(
+                firstLsn, firstTimestampMs, 0, List.of(new Removal(before, live, all, heapOffset, true)));
     }
 
     /** Returns the figures after a step, or null if no batch is left. */

@@ -17,6 +17,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -77,7 +78,8 @@ final class IndexDirectory implements Closeable {
         String second = tryRead(file.name + COPY_SUFFIX, file, number, block);
         if (second != null) {
             throw new UncheckedIOException(new IOException("cannot read the index file " + file.name + " in "
-                    + storage.describe() + " (" + problem + "), nor its copy (" + second + ")"));
+                    + storage.describe() + " (" + problem + "), nor its copy (" + second
+                    + "); see 'Damage in an index file' in docs/STORAGE.md"));
         }
     }
 
@@ -107,20 +109,35 @@ final class IndexDirectory implements Closeable {
 
     /** Checks all blocks of a file and of its copy. Returns whether they are intact; if not, the file counts as damaged. */
     boolean verify(IndexFile file, IntConsumer pace) {
-        byte[] block = new byte[BLOCK_BYTES];
         for (String name : List.of(file.name, file.name + COPY_SUFFIX)) {
             forget(name); // a descriptor would still read a file that has been deleted or replaced
-            String problem = lengthProblem(name, file);
-            for (int number = 0; problem == null && number < file.blocks; number++) {
-                problem = tryRead(name, file, number, block);
-                pace.accept(BLOCK_BYTES);
-            }
+            String problem = check(name, file, pace);
             if (problem != null) {
                 found(file, name, problem);
                 return false;
             }
         }
         return true;
+    }
+
+    /** Reads a file or its copy, and returns what is wrong with it, or null. */
+    @Nullable
+    String check(String name, IndexFile file, IntConsumer pace) {
+        byte[] block = new byte[BLOCK_BYTES];
+        String problem = lengthProblem(name, file);
+        for (int number = 0; problem == null && number < file.blocks; number++) {
+            problem = tryRead(name, file, number, block);
+            pace.accept(BLOCK_BYTES);
+        }
+        return problem;
+    }
+
+    /** Returns whether each block is intact in the file or in its copy. */
+    boolean isRepairable(IndexFile file) {
+        byte[] block = new byte[BLOCK_BYTES];
+        return IntStream.range(0, file.blocks)
+                .allMatch(number -> tryRead(file.name, file, number, block) == null
+                        || tryRead(file.name + COPY_SUFFIX, file, number, block) == null);
     }
 
     private @Nullable String lengthProblem(String name, IndexFile file) {

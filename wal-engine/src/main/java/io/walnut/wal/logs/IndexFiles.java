@@ -55,6 +55,11 @@ final class IndexFiles implements AutoCloseable {
         return list.subList(from, Math.max(from, to < list.size() && list.get(to).fromLsn <= lastLsn ? to + 1 : to));
     }
 
+    /** Returns a view of the {@link #overlapping} files, which is valid while this object is pinned. */
+    IndexFiles within(long firstLsn, long lastLsn) {
+        return new IndexFiles(directory, overlapping(firstLsn, lastLsn), endLsn);
+    }
+
     /** Returns the position of the first file with this LSN or later ones, or the number of files. */
     static int firstEndingAbove(List<IndexFile> files, long lsn) {
         int low = 0;

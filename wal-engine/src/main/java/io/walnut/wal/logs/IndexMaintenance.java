@@ -13,12 +13,17 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiFunction;
 import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +36,11 @@ import org.slf4j.LoggerFactory;
 public final class IndexMaintenance implements Closeable {
     /** The default for the number of batches from which they are moved out of the heap. They take about 4 MB. */
     public static final long HEAP_BATCHES = 500_000;
+
+    /** What to do about a lost file if there is no other replica. */
+    public static final String ADVICE =
+            "Restore a backup. If the WAL still begins at LSN 0 and has no gaps, the index can"
+                    + " be rebuilt from it instead; see 'Damage in an index file' in docs/STORAGE.md";
 
     /** Files need version 3 of the state. It counts as needed when the heap has this many times the limit. */
     private static final int UPGRADE_FACTOR = 4;
@@ -55,7 +65,17 @@ public final class IndexMaintenance implements Closeable {
     private final List<IndexFiles> replaced = new ArrayList<>();
     private final Queue<IndexFile> withoutCopy = new ArrayDeque<>();
     private @Nullable IndexMerge merge;
+    private @Nullable IndexFileWriter rebuilding;
     private boolean closed;
+
+    /** The other indexes that apply the same commands. */
+    public interface Replicas {
+        /** Returns a page of one of them. */
+        IndexPage read(IndexPage.Request request) throws IOException;
+
+        /** Returns when the command at this LSN has been applied to the index that is being repaired. */
+        void awaitApplied(long lsn) throws IOException;
+    }
 
     /**
      * Gives an index a directory for its files. Must be called before an index that has files is read. Changes nothing in the directory, except
@@ -258,6 +278,9 @@ public final class IndexMaintenance implements Closeable {
             if (merge != null) {
                 names.add(merge.output.name);
             }
+            if (rebuilding != null) {
+                names.add(rebuilding.name);
+            }
             try {
                 directory.deleteAllBut(names);
             } catch (IOException e) {
@@ -296,14 +319,17 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private void replace(List<IndexFile> old, @Nullable IndexFile file) {
-        IndexFiles current = index.files();
-        List<IndexFile> files = new ArrayList<>(current.list);
+        publish(replacing(old, file), index.files().endLsn);
+    }
+
+    private List<IndexFile> replacing(List<IndexFile> old, @Nullable IndexFile file) {
+        List<IndexFile> files = new ArrayList<>(index.files().list);
         int at = files.indexOf(old.getFirst());
         files.subList(at, at + old.size()).clear();
         if (file != null) {
             files.add(at, file);
         }
-        publish(files, current.endLsn);
+        return files;
     }
 
     private @Nullable LiveOffsets offsetsToKeep(long logId) {
@@ -363,6 +389,128 @@ public final class IndexMaintenance implements Closeable {
         return false;
     }
 
+    /** Repairs all files that are known to be damaged, or adds them to the {@link #lostFiles}, without waiting for a step. */
+    public void repairFromCopies() throws IOException {
+        lock.lock();
+        try {
+            while (!closed && repair()) {}
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /**
+     * Replaces one of the {@link #lostFiles} with a new file, which has another name. The replicas are asked only where the old file
+     * cannot be read. Steps continue meanwhile. One thread at a time may call this.
+     *
+     * @throws IOException if the file stays lost
+     */
+    public void rebuild(String name, Replicas replicas) throws IOException {
+        IndexFile old = index.files().list.stream()
+                .filter(file -> file.name.equals(name))
+                .findFirst()
+                .orElse(null);
+        if (old == null) {
+            return;
+        }
+        try (Closeable _ = this::endRebuild) {
+            locked(() -> rebuilding = new IndexFileWriter(directory, old.fromLsn, old.toLsn));
+            long lastLsn = -1;
+            for (var at = IndexPage.Position.START; !at.equals(IndexPage.Position.END); ) {
+                var request = new IndexPage.Request(old.fromLsn, old.toLsn, at);
+                IndexPage own = IndexPage.read(index, request);
+                boolean readable = own.advances(request);
+                IndexPage page = readable ? own : replicas.read(request);
+                if (!page.advances(request)) {
+                    throw new IOException("found a page that ends at " + page.next() + ", expected one after " + at);
+                }
+                lastLsn = readable ? lastLsn : Math.max(lastLsn, page.lastLsn());
+                locked(() -> write(page));
+                at = page.next();
+            }
+            replicas.awaitApplied(lastLsn); // a replica that is ahead has left out batches that are still live here
+            locked(() -> swap(old, Objects.requireNonNull(rebuilding).finish()));
+        }
+    }
+
+    private interface Change {
+        void run() throws IOException;
+    }
+
+    private void locked(Change change) throws IOException {
+        lock.lock();
+        try {
+            if (closed) {
+                throw new IOException("the index was closed meanwhile");
+            }
+            change.run();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void write(IndexPage page) throws IOException {
+        IndexFileWriter writer = Objects.requireNonNull(rebuilding);
+        for (IndexPage.Entry entry : page.entries()) {
+            LiveOffsets keep = offsetsToKeep(entry.logId());
+            BatchLocation batch = entry.batch();
+            try {
+                if (keep != null && keep.next(batch.baseOffset()) < batch.endOffset()) {
+                    writer.add(entry.logId(), batch);
+                }
+            } catch (IllegalArgumentException e) {
+                throw new IOException(e.getMessage(), e);
+            }
+        }
+    }
+
+    private void swap(IndexFile old, @Nullable IndexFile file) throws IOException {
+        if (!index.files().list.contains(old)) {
+            return;
+        }
+        var candidate = new IndexFiles(directory, replacing(List.of(old), file), index.files().endLsn);
+        List<LogState> logs = new ArrayList<>();
+        for (Iterator<LogState> all = index.byId.inOrder(); all.hasNext(); ) {
+            LogState log = all.next();
+            if (log.overlaps(old.fromLsn, old.toLsn)) {
+                requireNoHole(log.batches(candidate), old);
+                logs.add(log);
+            }
+        }
+        if (merge != null && merge.inputs.contains(old)) {
+            abandonMerge();
+        }
+        logs.forEach(LogState::recountIfPending); // first, so that no image counts the old removals in the new file
+        publish(candidate.list, candidate.endLsn);
+        directory.damaged.remove(old);
+        lost.remove(old);
+        LOG.info("rebuilt the index file {} as {}", old.name, file == null ? "nothing" : file.name);
+    }
+
+    private static void requireNoHole(LogBatches log, IndexFile range) throws IOException {
+        try {
+            OptionalLong hole = log.findHole(range.fromLsn, range.toLsn);
+            if (hole.isPresent()) {
+                throw new IOException("the new file would lack offset " + hole.getAsLong() + " of log '"
+                        + log.info().name() + "'");
+            }
+        } catch (UncheckedIOException e) {
+            // Two adjacent lost files must not wait for each other. The second one is checked against the first.
+            LOG.debug("cannot compare a rebuilt index file with its neighbours", e);
+        }
+    }
+
+    private void endRebuild() throws IOException {
+        lock.lock();
+        try (IndexFileWriter _ = rebuilding) {
+            rebuilding = null;
+            mayDelete = true;
+            wake.run();
+        } finally {
+            lock.unlock();
+        }
+    }
+
     /** Returns the names of the current files. */
     public List<String> files() {
         return index.files().list.stream().map(file -> file.name).toList();
@@ -380,7 +528,16 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns the names of the files that could not be repaired from their copies. */
     public List<String> lostFiles() {
-        return lost.stream().map(file -> file.name).sorted().toList();
+        return currentLost().map(file -> file.name).toList();
+    }
+
+    /** Describes each of the {@link #lostFiles} by its first LSN and the one after its last. */
+    public <T> List<T> lostRanges(BiFunction<Long, Long, T> range) {
+        return currentLost().map(file -> range.apply(file.fromLsn, file.toLsn)).toList();
+    }
+
+    private Stream<IndexFile> currentLost() {
+        return lost.isEmpty() ? Stream.empty() : index.files().list.stream().filter(lost::contains);
     }
 
     /**
@@ -403,6 +560,31 @@ public final class IndexMaintenance implements Closeable {
                 wake.run();
             }
         }
+    }
+
+    /** Verifies the files of an index that was loaded from an image and is not in use. Describes the worst damage, if there is any. */
+    public static Optional<String> findDamage(LogIndex loaded, Storage storage) throws IOException {
+        Optional<String> found = Optional.empty();
+        try (var directory = new IndexDirectory(storage, () -> {})) {
+            for (IndexFile file : loaded.files().list) {
+                String name = file.name;
+                String problem = directory.check(name, file, _ -> {});
+                if (problem == null && directory.hasCopy(file)) { // a checkpoint has no copies
+                    name += IndexFile.COPY_SUFFIX;
+                    problem = directory.check(name, file, _ -> {});
+                }
+                if (problem != null) {
+                    String what =
+                            "the index file " + name + " in " + storage.describe() + " is damaged (" + problem + ")";
+                    if (!directory.isRepairable(file)) {
+                        return Optional.of(what + ", and so is its copy. " + ADVICE);
+                    }
+                    found = Optional.of(what + ". Nothing is lost, because the file is stored twice; an open store"
+                            + " repairs it when it reads the damage, or in its daily check");
+                }
+            }
+        }
+        return found;
     }
 
     /** Returns whether this is the name of an index file. The name of a copy is not. */
@@ -437,8 +619,10 @@ public final class IndexMaintenance implements Closeable {
     @Override
     public void close() throws IOException {
         lock.lock();
-        try (directory) {
+        try (directory;
+                IndexFileWriter _ = rebuilding) {
             closed = true;
+            rebuilding = null;
             abandonMerge();
         } finally {
             lock.unlock();

@@ -8,6 +8,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +60,48 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
 
     private FiledBatchCursor cursor() {
         return new FiledBatchCursor(files, info.id(), index.firstLsn(), index.lastLsn());
+    }
+
+    /** Passes on the batches of a range of LSNs, until the visitor returns false. Reads no file outside that range. */
+    void visitRange(long fromLsn, long toLsn, Predicate<Chunk> visitor) {
+        IndexFiles few = files.within(fromLsn, toLsn - 1);
+        // A search by offset does not read the blocks below the start of the log.
+        boolean whole = few.list.size() == 1 && few.list.getFirst().fromLsn >= fromLsn;
+        new LogBatches(info, settings, compaction, index, few)
+                .visit(
+                        whole ? SearchKey.OFFSET : SearchKey.LSN,
+                        whole ? 0 : fromLsn,
+                        batch -> batch.lsn < toLsn && visitor.test(batch));
+    }
+
+    /** Returns whether all live records from an offset on have at least this LSN. False if the files do not tell. */
+    boolean isKnownToResumeAt(long lsn, long offset) {
+        try {
+            return firstOffset(SearchKey.LSN, lsn, _ -> true) <= live().next(offset);
+        } catch (UncheckedIOException e) {
+            return false;
+        }
+    }
+
+    /** Returns a live offset that no batch has, if there is one within a range of LSNs or between it and the batches next to it. */
+    OptionalLong findHole(long fromLsn, long toLsn) {
+        LiveOffsets live = live();
+        long first = firstOffset(SearchKey.LSN, fromLsn, _ -> true);
+        long[] missing = {live.next(first)};
+        visit(SearchKey.LSN, fromLsn, batch -> {
+            if (batch.baseOffset() > missing[0]) {
+                return false;
+            }
+            missing[0] = batch.lsn < toLsn ? live.next(batch.endOffset) : Long.MAX_VALUE;
+            return batch.lsn < toLsn;
+        });
+        if (missing[0] < info.endOffset()) {
+            return OptionalLong.of(missing[0]);
+        }
+        long before = compaction.removed().skipBack(first) - 1;
+        return before < info.startOffset() || from(before, 1).stream().anyMatch(batch -> batch.baseOffset() <= before)
+                ? OptionalLong.empty()
+                : OptionalLong.of(before);
     }
 
     /** Returns up to {@code limit} batches from the one that contains {@code offset}, or from the first one after it. */
@@ -122,7 +165,9 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
     /** Counts all pending removals, for this copy only. */
     void finishRemovals() {
         try {
-            for (FiledBatches filed = index.filed; filed != null && !filed.pending().isEmpty(); filed = index.filed) {
+            for (FiledBatches filed = index.filed;
+                    filed != null && !filed.pending().isEmpty();
+                    filed = index.filed) {
                 index.filed = filed.after(countRemoved((_, _) -> {}));
             }
         } catch (UncheckedIOException e) {
@@ -155,8 +200,10 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
         long bytes = 0;
         int range = 0;
         for (int read = 1; batch != null && batch.baseOffset() < removal.heapOffset(); read++) {
-            if (removal.before().include(batch) && !removal.after().include(batch)) {
-                bytes += batch.bytes;
+            if (removal.after().include(batch)) {
+                bytes -= removal.recounts() ? batch.bytes : 0;
+            } else if (removal.before().include(batch)) {
+                bytes += removal.recounts() ? 0 : batch.bytes;
                 removed.accept(cursor.file(), batch);
             }
             long done = batch.endOffset;
@@ -169,7 +216,9 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
             if (read == STEP_BATCHES) {
                 OffsetRanges rest = offsets.within(done, Long.MAX_VALUE);
                 return new Counted(
-                        bytes, new Removal(removal.before(), removal.after(), rest, removal.heapOffset()), null);
+                        bytes,
+                        new Removal(removal.before(), removal.after(), rest, removal.heapOffset(), removal.recounts()),
+                        null);
             }
             batch = cursor.skipTo(Math.max(done, offsets.from(range)));
         }

@@ -71,6 +71,7 @@ public final class LogIndex {
     private volatile long heapLimit = Long.MAX_VALUE;
     private volatile Runnable wakeMaintenance = () -> {};
     private volatile long nextLsn; // all commands below it have been applied completely
+    private volatile long begunLsn = -1; // of the last command that may have had an effect
     private long nextLogId = 1; // used only by the applying thread
     private volatile long lastTimestampMs; // as stored; see Rewinds
     private volatile Rewinds rewinds = Rewinds.NONE;
@@ -115,6 +116,7 @@ public final class LogIndex {
      * Applies the command at {@code lsn}. This is deterministic and never fails: if a command is wrong, its result says so.
      */
     public Result apply(long lsn, ByteBuffer command) {
+        begunLsn = lsn;
         Result result = execute(lsn, command);
         nextLsn = lsn + 1;
         for (Listener listener : listeners) {
@@ -533,7 +535,7 @@ public final class LogIndex {
     }
 
     /** Looks at the batches of a log without a lock. Empty if the log does not exist. */
-    private <T> Optional<T> read(long logId, Function<LogBatches, T> query) {
+    <T> Optional<T> read(long logId, Function<LogBatches, T> query) {
         while (true) {
             try (IndexFiles pinned = pinFiles()) {
                 LogState log = byId.get(logId);
@@ -755,6 +757,10 @@ public final class LogIndex {
 
     long nextLsn() {
         return nextLsn;
+    }
+
+    long begunLsn() {
+        return begunLsn;
     }
 
     void moveToFiles(LogState log, long endLsn) {

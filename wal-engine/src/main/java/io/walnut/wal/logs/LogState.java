@@ -334,6 +334,13 @@ final class LogState extends BatchIndex {
         return true;
     }
 
+    /** To be called before a file is replaced with one that may lack the batches of pending removals. */
+    synchronized void recountIfPending() {
+        if (filed != null && !filed.pending().isEmpty()) {
+            filed = filed.recounting(liveOffsets(), heapOffset());
+        }
+    }
+
     /** Counts the pending removals of a {@link #copy}. */
     synchronized void finishRemovals(IndexFiles files) {
         if (hasPendingRemovals()) {

@@ -91,10 +91,17 @@ final class LogsById {
 
     /** Returns all logs, sorted by id. */
     Iterator<LogState> inOrder() {
+        return inOrder(0);
+    }
+
+    /** Returns the logs from an id on, sorted by id. */
+    Iterator<LogState> inOrder(long fromId) {
         return pages.entrySet().stream()
+                .filter(entry -> entry.getKey() >= page(fromId))
                 .sorted(Comparator.comparingLong(Map.Entry::getKey))
                 .flatMap(entry -> IntStream.range(0, PAGE).mapToObj(entry.getValue()::get))
                 .filter(Objects::nonNull)
+                .filter(log -> log.id >= fromId)
                 .iterator();
     }
 

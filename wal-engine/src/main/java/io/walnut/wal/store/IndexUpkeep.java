@@ -2,6 +2,7 @@ package io.walnut.wal.store;
 
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.IndexPage;
 import io.walnut.wal.logs.LogIndex;
 import java.io.Closeable;
 import java.io.IOException;
@@ -9,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.Executor;
@@ -25,11 +27,14 @@ import org.slf4j.LoggerFactory;
 final class IndexUpkeep implements Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(IndexUpkeep.class);
     private static final Duration VERIFY_EVERY = Duration.ofHours(24);
+    private static final Duration REBUILD_EVERY = Duration.ofMinutes(10);
 
     private final ImageFiles images;
     private final IndexMaintenance maintenance;
     private final Queue<String> unverified = new ArrayDeque<>();
     private long verifiedMs;
+    private List<String> notRebuilt = List.of();
+    private long rebuildTriedMs;
 
     private final AtomicBoolean scheduled = new AtomicBoolean();
     private volatile boolean failed; // then only the next round tries again
@@ -84,8 +89,40 @@ final class IndexUpkeep implements Closeable {
         if (!unverified.isEmpty()) {
             maintenance.verify(unverified.remove(), _ -> {});
         }
-        while (maintenance.step(Long.MAX_VALUE)) {}
+        do {
+            rebuildLost(nowMs);
+        } while (maintenance.step(Long.MAX_VALUE));
         failed = false;
+    }
+
+    /** Without a replica, this succeeds once the unreadable batches have been trimmed or deleted. */
+    private void rebuildLost(long nowMs) {
+        List<String> lost = maintenance.lostFiles();
+        if (lost.isEmpty()
+                || (lost.equals(notRebuilt) && Math.abs(nowMs - rebuildTriedMs) < REBUILD_EVERY.toMillis())) {
+            return;
+        }
+        for (String name : lost) {
+            try {
+                maintenance.rebuild(name, new NoReplicas());
+            } catch (IOException e) {
+                LOG.error("cannot rebuild the index file {}: {}", name, e.getMessage());
+            }
+        }
+        notRebuilt = maintenance.lostFiles();
+        rebuildTriedMs = nowMs;
+    }
+
+    private static final class NoReplicas implements IndexMaintenance.Replicas {
+        @Override
+        public IndexPage read(IndexPage.Request request) throws IOException {
+            throw new IOException("a block is damaged in both the file and its copy. " + IndexMaintenance.ADVICE);
+        }
+
+        @Override
+        public void awaitApplied(long lsn) {
+            // All pages came from the index itself.
+        }
     }
 
     /** Keeps the files that the saved images name, and those of an image that is about to be saved. */

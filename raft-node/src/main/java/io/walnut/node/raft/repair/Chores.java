@@ -12,6 +12,7 @@ import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.util.List;
@@ -24,6 +25,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
 import org.apache.ratis.server.RaftConfiguration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -75,6 +77,7 @@ final class Chores {
     private final SnapshotFiles files;
     private final DroppedSegments dropped;
     private final GapCheck gaps;
+    private final IndexRepair index;
     private final Warnings warnings = new Warnings(Chores.class);
     private final long started = System.nanoTime();
     private @Nullable ScrubPass pass;
@@ -88,6 +91,9 @@ final class Chores {
     private boolean cleaningAll;
     /** The value of {@link Damage#uncheckedLogs} when the current check of gaps began. */
     private long logsInCheck;
+
+    /** The last {@link #failure} that an unreadable index file has caused. */
+    private String indexFailure = "";
 
     private long retry = SECOND;
 
@@ -114,6 +120,7 @@ final class Chores {
         this.files = new SnapshotFiles(store.directory());
         this.dropped = new DroppedSegments(store.directory());
         this.gaps = new GapCheck(store.wal(), store.state(), damage, store.directory());
+        this.index = new IndexRepair(store, others, stopped);
         this.cleaner = new Cleaner(store, bytes -> pace(bytes, CLEAN_RATE));
         this.thread = Thread.ofPlatform()
                 .daemon()
@@ -142,6 +149,7 @@ final class Chores {
     private void loop() {
         while (!stopped.isDone()) {
             long request = asked.get();
+            attempt("repair its index", this::repairIndex);
             attempt("check its log", this::checkGaps);
             attempt("store its history of terms", this::storeTerms);
             attempt("scrub its log", this::scrub);
@@ -174,8 +182,27 @@ final class Chores {
         } catch (IOException | RuntimeException | Error e) {
             if (!stopped.isDone()) {
                 failure = "cannot " + what + ": " + Objects.requireNonNullElse(e.getMessage(), e.toString());
+                indexFailure = e instanceof UncheckedIOException ? failure : indexFailure;
                 warnings.warn("node=" + store.division().getId() + " " + failure + "; it tries again later");
             }
+        }
+    }
+
+    private void repairIndex() throws IOException {
+        String suspect = store.snapshots().takeSuspectedIndexFile().orElse(null);
+        if (suspect != null) { // a follower waits for it
+            index.verify(suspect, _ -> {});
+            recheckSnapshots();
+        }
+        rebuildIndexFiles(false);
+    }
+
+    private void rebuildIndexFiles(boolean now) {
+        if (index.rebuildLost(now)) {
+            failure = failure.equals(indexFailure) ? "" : failure;
+            repairAt = 0;
+            hasNewFiles = true; // a check of gaps may have failed
+            recheckSnapshots();
         }
     }
 
@@ -238,6 +265,7 @@ final class Chores {
                     ? ScrubPass.fromStart(store.wal(), damage, store.directory())
                     : ScrubPass.resume(store.wal(), damage, store.directory());
             urgent = wanted;
+            index.beginPass();
         }
         if (pass != null) {
             scrubStep(pass);
@@ -245,11 +273,18 @@ final class Chores {
     }
 
     private void scrubStep(ScrubPass current) throws IOException {
-        Part verified = current.step(bytes -> {
+        IntConsumer paced = bytes -> {
             scrubbed.addAndGet(bytes);
             pace(bytes, urgent || tried != damage.findings() ? URGENT_SCRUB_RATE : current.bytesPerSecond());
-        });
+        };
+        // Index files and segments take turns, so that neither kind waits for hours behind the other.
+        boolean moreIndexFiles = index.verifyNext(paced);
+        Part verified = current.step(paced);
+        if (verified == null && moreIndexFiles) {
+            return;
+        }
         if (verified == null) {
+            rebuildIndexFiles(true);
             pass = null;
             urgent = false;
             suspicionAt = now() + LONGEST_RETRY;

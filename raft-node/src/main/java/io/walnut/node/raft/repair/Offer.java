@@ -74,14 +74,18 @@ record Offer(
         ByteBuffer range = request.asReadOnlyByteBuffer();
         long from = range.getLong();
         long to = range.getLong();
-        String history = StandardCharsets.UTF_8.decode(range).toString();
+        requireHistory(store, StandardCharsets.UTF_8.decode(range).toString());
+        return of(store, from, to);
+    }
+
+    /** Refuses a member that is known to hold another history. */
+    static void requireHistory(MemberStore store, String history) throws IOException {
         // An empty member has only the id that it would give a new group. It must answer, or its leader sends no
         // snapshot.
         String own = store.wal().endLsn() == 0 ? "" : store.history().get();
         if (!history.isEmpty() && !own.isEmpty() && !history.equals(own)) {
             throw new IOException("this node holds another history, in which equal indexes and terms prove nothing");
         }
-        return of(store, from, to);
     }
 
     /** Returns what this member has of the first entries in {@code [from, to)}. */

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks the other members for entries. Thread-safe. */
+/** Asks the other members for entries and for parts of their indexes. Thread-safe. */
 final class OtherMembers {
     private static final Logger LOG = LoggerFactory.getLogger(OtherMembers.class);
     private static final Duration FOR_ENTRIES = Duration.ofSeconds(10);
@@ -65,6 +66,20 @@ final class OtherMembers {
     @Nullable
     Offer ask(String id, long from, long to) {
         return await(id, call(id, from, to, FOR_ENTRIES));
+    }
+
+    /** Sends a request and waits for its answer. */
+    ByteString call(String id, String name, ByteString request) throws IOException {
+        CompletableFuture<ByteString> call =
+                PeerRequests.call(division, id, name, request).orTimeout(FOR_ENTRIES.toMillis(), TimeUnit.MILLISECONDS);
+        try {
+            if (CompletableFuture.anyOf(stopped, call).join() instanceof ByteString answer) {
+                return answer;
+            }
+        } catch (CompletionException e) {
+            throw new IOException(String.valueOf(e.getCause()), e);
+        }
+        throw new CancellationException();
     }
 
     /** Returns the members that do not answer a small request quickly. */

@@ -14,6 +14,7 @@ import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -86,10 +87,18 @@ final class RepairRound {
         if (damage.firstFrom(sealed.isEmpty() ? 0 : sealed.getLast().lsns().to()) != Long.MAX_VALUE) {
             store.wal().roll();
         }
+        UncheckedIOException unreadableIndex = null;
         for (Part part : files.parts()) {
-            if (hasDamage(part)) {
-                repair(part);
+            try {
+                if (hasDamage(part)) {
+                    repair(part);
+                }
+            } catch (UncheckedIOException e) {
+                unreadableIndex = e; // the rebuilding of the index file may wait for an entry in a later segment
             }
+        }
+        if (unreadableIndex != null) {
+            throw unreadableIndex;
         }
         // After a snapshot, a restart does not need the missing entries. After a purge, followers do not either.
         if (lastUnsendable >= 0 || damage.firstFrom(store.snapshotIndex() + 1) <= store.applied()) {

@@ -8,6 +8,7 @@ import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +39,7 @@ public final class StorageKeeper {
     /**
      * Adjacent records that this member cannot read.
      *
-     * @param log empty for entries that have not been applied, whose records are unknown
+     * @param log empty for entries whose records are unknown, because they have not been applied or their index file is lost
      * @param lost whether no member has them
      */
     public record Place(LsnRange entries, String log, long fromOffset, long toOffset, boolean lost) {}
@@ -47,10 +48,13 @@ public final class StorageKeeper {
         this.damage = damage;
     }
 
-    /** Answers the other members' requests for entries. */
-    public PeerCall.Interceptor peerCalls() {
-        return PeerRequests.serve(
-                Offer.NAME, (_, request) -> Offer.of(running().store, request).encode());
+    /** Answers the other members' requests for entries and for parts of the index. */
+    public List<PeerCall.Interceptor> peerCalls() {
+        return List.of(
+                PeerRequests.serve(
+                        Offer.NAME,
+                        (_, request) -> Offer.of(running().store, request).encode()),
+                PeerRequests.serve(IndexRepair.NAME, (_, request) -> IndexRepair.answer(running().store, request)));
     }
 
     /** Starts the work, unless a benchmark runs the member on Ratis's own log. */
@@ -107,6 +111,16 @@ public final class StorageKeeper {
         return now == null ? 0 : now.lost.size();
     }
 
+    /** Returns the entries of each index file that neither its copy nor another member has repaired so far. */
+    public List<LsnRange> lostIndexFiles() {
+        Chores now = chores;
+        return now == null
+                ? List.of()
+                : IndexRepair.files(now.store)
+                        .map(files -> files.lostRanges(LsnRange::new))
+                        .orElse(List.of());
+    }
+
     /** Begins to verify all files, and to repair what is damaged. */
     public void scrub() {
         running().ask(() -> running().scrubAsked.set(true));
@@ -143,8 +157,18 @@ public final class StorageKeeper {
         long applied = store.applied();
         List<Place> places = new ArrayList<>();
         if (damaged.size() > 0 && store.state() instanceof LogsState logs) {
-            places.addAll(DamagedRecords.find(logs.index(), damaged.within(0, applied + 1), lost, MOST_PLACES));
+            OffsetRanges known = damaged.within(0, applied + 1);
+            try {
+                places.addAll(DamagedRecords.find(logs.index(), known, lost, MOST_PLACES));
+            } catch (UncheckedIOException e) {
+                for (int i = 0; i < Math.min(known.size(), MOST_PLACES); i++) {
+                    places.add(new Place(new LsnRange(known.from(i), known.to(i)), "", 0, 0, false));
+                }
+            }
         }
+        lostIndexFiles().stream()
+                .limit(MOST_PLACES - places.size())
+                .forEach(entries -> places.add(new Place(entries, "", 0, 0, false)));
         OffsetRanges later = damaged.within(applied + 1, Long.MAX_VALUE);
         for (int i = 0; i < later.size() && places.size() < MOST_PLACES; i++) {
             places.add(new Place(

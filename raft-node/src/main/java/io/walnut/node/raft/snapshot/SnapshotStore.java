@@ -6,6 +6,7 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.File;
 import java.io.IOException;
@@ -24,6 +25,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -72,6 +74,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
     private final HeldSnapshots held;
     private final DroppedSegments dropped;
     private final AtomicBoolean outdated = new AtomicBoolean();
+    private final AtomicReference<@Nullable String> suspectedIndexFile = new AtomicReference<>();
     private volatile Consumer<OptionalLong> onSuspect = _ -> {};
 
     /** Whether the receiver has verified the snapshot that was installed last. Guarded by this. */
@@ -119,11 +122,20 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
 
     /** Like {@link #suspect()}, for a known file of a snapshot. */
     public void suspectFile(Path file) {
+        String name = String.valueOf(file.getFileName());
+        if (IndexMaintenance.isFileName(name)) {
+            suspectedIndexFile.set(name);
+        }
         try {
             suspect(OptionalLong.of(SegmentFile.range(file).from()));
         } catch (IOException e) {
             suspect(); // it is the image or an index file, or its header or trailer is damaged
         }
+    }
+
+    /** Returns the name of the index file that {@link #suspectFile} was last given, once. */
+    public Optional<String> takeSuspectedIndexFile() {
+        return Optional.ofNullable(suspectedIndexFile.getAndSet(null));
     }
 
     private void suspect(OptionalLong entry) {

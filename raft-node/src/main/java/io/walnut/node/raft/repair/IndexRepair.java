@@ -1,0 +1,188 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.state.LogsState;
+import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.IndexPage;
+import io.walnut.wal.logs.MalformedException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Verifies the index files, and rebuilds those that their copies cannot repair from the other members. A request is an {@link
+ * IndexPage.Request} followed by the id of the history, and the answer is an {@link IndexPage}. For one thread.
+ */
+final class IndexRepair {
+    /** The name of the request, with its version. */
+    static final String NAME = "batches-1";
+
+    private static final Logger LOG = LoggerFactory.getLogger(IndexRepair.class);
+    private static final Duration CATCH_UP = Duration.ofSeconds(10);
+    private static final Duration POLL = Duration.ofMillis(10);
+    private static final Duration FIRST_RETRY = Duration.ofSeconds(1);
+    private static final Duration LONGEST_RETRY = Duration.ofSeconds(30);
+
+    /** An attempt may write most of a large file before it fails, so the next one waits at least this many times as long. */
+    private static final int REST = 9;
+
+    private final MemberStore store;
+    private final OtherMembers others;
+    private final Future<?> stopped;
+    private final Queue<String> unverified = new ArrayDeque<>();
+
+    /** The files that the last attempt could not rebuild. */
+    private List<String> failed = List.of();
+
+    private int attempts;
+    private long retryNanos;
+    private long retryAt;
+
+    IndexRepair(MemberStore store, OtherMembers others, Future<?> stopped) {
+        this.store = store;
+        this.others = others;
+        this.stopped = stopped;
+    }
+
+    /** Returns what keeps the index files of a member, if it can have any. */
+    static Optional<IndexMaintenance> files(MemberStore store) {
+        return store.state() instanceof LogsState logs ? logs.maintenance() : Optional.empty();
+    }
+
+    /** Answers another member's request. */
+    static ByteString answer(MemberStore store, ByteString bytes) throws IOException {
+        ByteBuffer source = bytes.asReadOnlyByteBuffer();
+        IndexPage.Request request;
+        try {
+            request = IndexPage.Request.decode(source);
+        } catch (MalformedException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+        Offer.requireHistory(store, StandardCharsets.UTF_8.decode(source).toString());
+        long applied = store.applied();
+        if (applied < request.toLsn() - 1 || !(store.state() instanceof LogsState logs)) {
+            throw new IOException(
+                    "this node has applied entry " + applied + ", expected at least " + (request.toLsn() - 1));
+        }
+        IndexPage page = IndexPage.read(logs.index(), request);
+        if (!page.advances(request)) {
+            throw new IOException("this node cannot read that part of its index either");
+        }
+        // An index that was loaded from a snapshot does not know its last command.
+        long lastLsn = Math.max(page.lastLsn(), store.snapshotIndex());
+        return ByteString.copyFrom(new IndexPage(page.entries(), page.next(), lastLsn).encode());
+    }
+
+    /** Selects all files for the following calls of {@link #verifyNext}. */
+    void beginPass() {
+        unverified.clear();
+        files(store).ifPresent(files -> unverified.addAll(files.files()));
+    }
+
+    /** Verifies the next file of the pass, and returns whether more are left. */
+    boolean verifyNext(IntConsumer pace) throws IOException {
+        String name = unverified.poll();
+        if (name != null) {
+            verify(name, pace);
+        }
+        return !unverified.isEmpty();
+    }
+
+    /** Verifies a file and its copy, and repairs them from each other. */
+    void verify(String name, IntConsumer pace) throws IOException {
+        IndexMaintenance files = files(store).orElse(null);
+        if (files != null) {
+            files.verify(name, pace);
+            files.repairFromCopies();
+        }
+    }
+
+    /** Tries to rebuild the lost files, if that is due. Returns whether one was rebuilt. */
+    boolean rebuildLost(boolean now) {
+        IndexMaintenance files = files(store).orElse(null);
+        List<String> lost = files == null ? List.of() : files.lostFiles();
+        long begin = System.nanoTime();
+        boolean repeated = failed.containsAll(lost);
+        if (files == null || lost.isEmpty() || (repeated && !now && begin - retryAt < 0)) {
+            return false;
+        }
+        List<String> left = new ArrayList<>();
+        Members members = new Members();
+        for (String name : lost) {
+            try {
+                files.rebuild(name, members);
+                store.snapshots().outdate(); // they name the lost file
+            } catch (IOException e) {
+                left.add(name);
+                LOG.warn(
+                        "node={} cannot rebuild the index file {}: {}",
+                        store.division().getId(),
+                        name,
+                        e.getMessage());
+            }
+        }
+        failed = left;
+        retryNanos = repeated ? Math.min(2 * retryNanos, LONGEST_RETRY.toNanos()) : FIRST_RETRY.toNanos();
+        long end = System.nanoTime();
+        retryAt = end + Math.max(retryNanos, REST * (end - begin));
+        return left.size() < lost.size();
+    }
+
+    /** The other members, for one attempt. */
+    private final class Members implements IndexMaintenance.Replicas {
+        private final List<String> ids = new ArrayList<>(others.ids());
+
+        Members() {
+            ids.removeAll(others.silent());
+            Collections.rotate(ids, attempts++); // the answers of the first one may have been rejected last time
+        }
+
+        @Override
+        public IndexPage read(IndexPage.Request request) throws IOException {
+            List<String> refusals = new ArrayList<>();
+            for (String id : List.copyOf(ids)) {
+                try {
+                    ByteString bytes = ByteString.copyFrom(request.encode())
+                            .concat(ByteString.copyFromUtf8(store.history().get()));
+                    return IndexPage.decode(others.call(id, NAME, bytes).asReadOnlyByteBuffer());
+                } catch (IOException | MalformedException e) {
+                    refusals.add(id + ": " + e.getMessage());
+                    Collections.rotate(ids, -1); // the next page asks it last
+                }
+            }
+            throw new IOException(
+                    others.ids().isEmpty()
+                            ? "there is no other member. " + IndexMaintenance.ADVICE
+                            : "no running member supplies the batches; keep all members running " + refusals);
+        }
+
+        @Override
+        public void awaitApplied(long lsn) throws IOException {
+            long begin = System.nanoTime();
+            while (store.applied() < lsn) {
+                if (stopped.isDone()) {
+                    throw new CancellationException();
+                }
+                if (System.nanoTime() - begin > CATCH_UP.toNanos()) {
+                    throw new IOException("this node has applied entry " + store.applied() + ", and needs entry " + lsn
+                            + " to use the batches of another member");
+                }
+                LockSupport.parkNanos(POLL.toNanos());
+            }
+        }
+    }
+}
