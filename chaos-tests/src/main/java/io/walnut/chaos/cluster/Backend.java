@@ -24,15 +24,12 @@ public interface Backend {
      * Creates a cluster without starting its nodes.
      *
      * @param directory for everything that the cluster writes; absent or empty
+     * @param seed of the cluster's random choices, such as some settings of its nodes
      */
-    Cluster create(Path directory, int nodes) throws IOException;
+    Cluster create(Path directory, int nodes, long seed) throws IOException;
 
-    /**
-     * Creates a cluster like {@link #create(Path, int)}, for kinds that make random choices.
-     *
-     * @param seed of these choices
-     */
-    default Cluster create(Path directory, int nodes, long seed) throws IOException {
-        return create(directory, nodes);
+    /** Creates a cluster with the seed 0. */
+    default Cluster create(Path directory, int nodes) throws IOException {
+        return create(directory, nodes, 0);
     }
 }

@@ -69,11 +69,11 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
         }
 
         @Override
-        public Cluster create(Path directory, int nodes) throws IOException {
+        public Cluster create(Path directory, int nodes, long seed) throws IOException {
             ContainerImage.build();
             removeContainers(Mark::orphan);
             Leftovers.remove(Mark::orphan);
-            return new ContainerCluster(directory.toAbsolutePath().normalize(), nodes);
+            return new ContainerCluster(directory.toAbsolutePath().normalize(), nodes, seed);
         }
     }
 
@@ -82,7 +82,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
     private final WallClocks clocks = new WallClocks();
     private final Subnet subnet;
 
-    private ContainerCluster(Path directory, int size) throws IOException {
+    private ContainerCluster(Path directory, int size, long seed) throws IOException {
         try {
             this.subnet = Subnet.create(mark);
             links.add(CLIENTS, subnet.prefix() + "1");
@@ -100,7 +100,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
                 Path clock = home.resolve("clock");
                 clocks.add(id, clock);
                 Node node = new Node(id, address + ":" + CLIENT_PORT);
-                GenericContainer<?> container = container(id, address, peers, disk, clock, size);
+                GenericContainer<?> container = container(id, address, peers, disk, clock, size, seed);
                 members.put(id, new ContainerNode(docker, node, address, home, container));
             }
         } catch (IOException | RuntimeException e) {
@@ -138,7 +138,8 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
         }
     }
 
-    private GenericContainer<?> container(String id, String address, String peers, Path disk, Path clock, int size) {
+    private GenericContainer<?> container(
+            String id, String address, String peers, Path disk, Path clock, int size, long seed) {
         GenericContainer<?> container = new GenericContainer<>(DockerImageName.parse(ContainerImage.NAME))
                 .withNetwork(subnet.network())
                 .withLabels(Map.of(LABEL, mark.name()))
@@ -160,7 +161,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
                     .withFileSystemBind(clock.toString(), CLOCK, BindMode.READ_WRITE)
                     .withEnv(WallClock.environment(Path.of(CLOCK)));
         }
-        LocalCluster.Settings settings = NodeSettings.of(size);
+        LocalCluster.Settings settings = NodeSettings.of(size, seed);
         container.withEnv("WALNUT_HEAP", settings.heap());
         container.withEnv(NodeSettings.environment(size));
         settings.config().forEach((key, value) -> container.withEnv(variable(key), value.toString()));

@@ -99,8 +99,8 @@ public final class NamespaceCluster extends IsolatedCluster {
         }
 
         @Override
-        public Cluster create(Path directory, int nodes) throws IOException {
-            return NamespaceCluster.create(directory, nodes);
+        public Cluster create(Path directory, int nodes, long seed) throws IOException {
+            return NamespaceCluster.create(directory, nodes, seed);
         }
     }
 
@@ -110,7 +110,7 @@ public final class NamespaceCluster extends IsolatedCluster {
     private final LinkProxies proxies;
     private int cuts;
 
-    private NamespaceCluster(Path directory, int size) throws IOException {
+    private NamespaceCluster(Path directory, int size, long seed) throws IOException {
         try {
             List<String> ids = ids(size);
             this.namespaces = Namespaces.make(mark, ids);
@@ -129,7 +129,7 @@ public final class NamespaceCluster extends IsolatedCluster {
             }
             links.add(CLIENTS, namespaces.clients());
             this.proxies = new LinkProxies(namespaces.clients(), PEER_PORT, addresses, namespaces::inside);
-            this.processes = new ProcessCluster(LocalCluster.create(directory, layouts, NodeSettings.of(size)));
+            this.processes = new ProcessCluster(LocalCluster.create(directory, layouts, NodeSettings.of(size, seed)));
         } catch (IOException | RuntimeException e) {
             removeAfter(e);
             throw e;
@@ -141,9 +141,9 @@ public final class NamespaceCluster extends IsolatedCluster {
      *
      * @param directory absent or empty
      */
-    static NamespaceCluster create(Path directory, int size) throws IOException {
+    static NamespaceCluster create(Path directory, int size, long seed) throws IOException {
         Leftovers.remove(Mark::orphan);
-        return new NamespaceCluster(directory.toAbsolutePath().normalize(), size);
+        return new NamespaceCluster(directory.toAbsolutePath().normalize(), size, seed);
     }
 
     @Override

@@ -2,16 +2,32 @@ package io.walnut.chaos.cluster;
 
 import io.walnut.node.local.LocalCluster;
 import java.util.Map;
+import java.util.SplittableRandom;
 
 /** Settings of nodes under test. They make frequent what is rare in production, such as new segments and snapshots. */
-final class NodeSettings {
+public final class NodeSettings {
+    public static final String HEAP_BATCHES = "index.heap-batches";
+
     private static final String JAVA_OPTIONS = "JDK_JAVA_OPTIONS";
     private static final int PROCESSORS_PER_NODE = 2;
 
     private NodeSettings() {}
 
     /** Returns the settings of each node of a cluster of this size. */
-    static LocalCluster.Settings of(int nodes) {
+    static LocalCluster.Settings of(int nodes, long seed) {
+        return forAnyVersion(nodes).with(HEAP_BATCHES, heapBatches(seed));
+    }
+
+    /**
+     * Returns a value for {@link #HEAP_BATCHES} from 10 to 160. With the smallest, index files are written and merged all the time.
+     * With the largest, the cluster switches to them only when the faults have begun.
+     */
+    public static String heapBatches(long seed) {
+        return Integer.toString(10 << new SplittableRandom(seed).nextInt(5));
+    }
+
+    /** Returns only those settings that older versions know, too. They refuse to start with others. */
+    static LocalCluster.Settings forAnyVersion(int nodes) {
         return LocalCluster.Settings.ofNodes(nodes)
                 .heap("256m")
                 .with("wal.segment-size", "16MiB")

@@ -50,8 +50,8 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
         }
 
         @Override
-        public Cluster create(Path directory, int nodes) throws IOException {
-            return new ProcessCluster(directory, nodes);
+        public Cluster create(Path directory, int nodes, long seed) throws IOException {
+            return new ProcessCluster(LocalCluster.create(directory, NodeSettings.of(nodes, seed)));
         }
     }
 
@@ -65,7 +65,7 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
      * @param directory absent or empty
      */
     public ProcessCluster(Path directory, int size) throws IOException {
-        this(LocalCluster.create(directory, NodeSettings.of(size)));
+        this(LocalCluster.create(directory, NodeSettings.of(size, 0)));
     }
 
     /** Takes ownership of a cluster that has settings of its own. */

@@ -50,9 +50,10 @@ public final class UpgradeCluster implements Cluster, Versions {
         }
 
         @Override
-        public Cluster create(Path directory, int nodes) throws IOException {
+        public Cluster create(Path directory, int nodes, long seed) throws IOException {
             return new UpgradeCluster(
-                    LocalCluster.create(directory, NodeSettings.of(nodes)), Path.of(System.getenv(OLD_HOME)));
+                    LocalCluster.create(directory, NodeSettings.forAnyVersion(nodes)),
+                    Path.of(System.getenv(OLD_HOME)));
         }
     }
 

@@ -30,7 +30,7 @@ final class DamageReports {
     /** What Walnut's nodes log when they find damage. */
     private static final Pattern REPORT = Pattern.compile("is not usable and is passed over|durable bytes are wrong"
             + "| damaged lsn=|cannot be repaired in place| is corrupt: |MANIFEST of .* is damaged|Refusing to start"
-            + "|the stored vote ");
+            + "|the stored vote | needs a repair: |cannot (read|take) the index file");
 
     /** Faults that damage files or make them unreadable. */
     private static final Set<FaultClass> EXPLAINING = EnumSet.of(

@@ -3,6 +3,7 @@ package io.walnut.chaos.sim;
 import io.walnut.chaos.cluster.Backend;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.DataFiles;
+import io.walnut.chaos.cluster.NodeSettings;
 import io.walnut.chaos.cluster.Restarts;
 import io.walnut.chaos.cluster.network.Network;
 import io.walnut.node.config.ConfigException;
@@ -73,13 +74,9 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         }
 
         @Override
-        public Cluster create(Path directory, int nodes) throws IOException {
-            return create(directory, nodes, 0);
-        }
-
-        @Override
         public Cluster create(Path directory, int nodes, long seed) throws IOException {
-            InProcessCluster cluster = new InProcessCluster(directory, nodes, seed, Map.of());
+            InProcessCluster cluster = new InProcessCluster(
+                    directory, nodes, seed, Map.of(NodeSettings.HEAP_BATCHES, NodeSettings.heapBatches(seed)));
             cluster.log = new NodeLog(directory.resolve("nodes.log"));
             return cluster;
         }

@@ -37,11 +37,15 @@ public final class FileFault extends NamedFault {
                 new FileFault("rot-vote", FaultClass.BIT_ROT_VOTE, NodeFiles.VOTES, FileDamage.FLIP),
                 new FileFault("rot-snapshot", FaultClass.BIT_ROT_SNAPSHOT, NodeFiles.SNAPSHOTS, FileDamage.FLIP),
                 new FileFault("rot-manifest", FaultClass.BIT_ROT_METADATA, NodeFiles.MANIFEST, FileDamage.FLIP),
+                new FileFault("rot-index", FaultClass.BIT_ROT_METADATA, NodeFiles.INDEX, FileDamage.FLIP),
+                new FileFault("cut-index", FaultClass.FILE_TRUNCATED, NodeFiles.INDEX, FileDamage.CUT),
                 new FileFault("cut-segment", FaultClass.FILE_TRUNCATED, NodeFiles.SEALED_SEGMENTS, FileDamage.CUT),
                 new FileFault("cut-vote", FaultClass.FILE_TRUNCATED, NodeFiles.VOTES, FileDamage.CUT),
                 new FileFault("lose-segment", FaultClass.FILE_LOST, NodeFiles.SEALED_SEGMENTS, FileDamage.LOSE),
                 new FileFault("lose-vote", FaultClass.FILE_LOST, NodeFiles.VOTES, FileDamage.LOSE),
                 new FileFault("lose-manifest", FaultClass.FILE_LOST, NodeFiles.MANIFEST, FileDamage.LOSE),
+                new FileFault("lose-index", FaultClass.FILE_LOST, NodeFiles.INDEX, FileDamage.LOSE),
+                new FileFault("swap-index", FaultClass.FILE_SWAPPED, NodeFiles.INDEX, FileDamage.SWAP),
                 new FileFault("swap-segments", FaultClass.FILE_SWAPPED, NodeFiles.SEALED_SEGMENTS, FileDamage.SWAP));
     }
 

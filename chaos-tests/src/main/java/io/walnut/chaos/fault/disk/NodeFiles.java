@@ -20,6 +20,8 @@ enum NodeFiles {
     SEGMENTS("wal/[^/]+\\.seg", 0),
     VOTES("(.*/)?(votes|raft-meta)", 0),
     SNAPSHOTS("(.*/)?image", 0),
+    /** Index files and their copies. The links in snapshots lead to the same files. */
+    INDEX("index/[^/]+\\.batches(\\.copy)?", 0),
     MANIFEST("wal/MANIFEST", 0),
     EVIDENCE("(damaged-.*|wal/.*\\.quarantined)", 0),
     ALL(".*", 0);
