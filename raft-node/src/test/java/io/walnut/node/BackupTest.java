@@ -263,7 +263,8 @@ class BackupTest {
         walnut.delete("orders");
         walnut.delete("filler");
         Path data = directory.resolve("n1");
-        Members.await("the index files are deleted", () -> MemberIndexFiles.in(data).isEmpty());
+        Members.await(
+                "the index files are deleted", () -> MemberIndexFiles.in(data).isEmpty());
     }
 
     private static List<String> orders(int count) {

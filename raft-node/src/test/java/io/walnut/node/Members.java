@@ -54,24 +54,23 @@ public final class Members implements AutoCloseable {
     }
 
     NodeConfig config(int n, String clusterId, Path data, Map<String, String> more) throws ConfigException {
-        Map<String, String> settings = new HashMap<>(
-                Map.of(
-                        "node.id",
-                        "n" + n,
-                        "node.data-dir",
-                        data.toString(),
-                        "node.bind-host",
-                        "127.0.0.1",
-                        "cluster.id",
-                        clusterId,
-                        "cluster.peers",
-                        peers(),
-                        "client.port",
-                        "" + port(n, 0),
-                        "http.port",
-                        "" + port(n, 2),
-                        "wal.segment-size",
-                        "16MiB"));
+        Map<String, String> settings = new HashMap<>(Map.of(
+                "node.id",
+                "n" + n,
+                "node.data-dir",
+                data.toString(),
+                "node.bind-host",
+                "127.0.0.1",
+                "cluster.id",
+                clusterId,
+                "cluster.peers",
+                peers(),
+                "client.port",
+                "" + port(n, 0),
+                "http.port",
+                "" + port(n, 2),
+                "wal.segment-size",
+                "16MiB"));
         settings.putAll(more);
         return NodeConfig.load(null, Map.of(), settings);
     }

@@ -34,8 +34,9 @@ class BackupUnderLoadTest {
         long before;
         long index;
         String hash;
-        try (LocalCluster cluster =
-                        LocalCluster.create(directory.resolve("original"), LocalCluster.Settings.ofNodes(3).with("index.heap-batches", "20"));
+        try (LocalCluster cluster = LocalCluster.create(
+                        directory.resolve("original"),
+                        LocalCluster.Settings.ofNodes(3).with("index.heap-batches", "20"));
                 Walnut walnut = started(cluster)) {
             NumberedLoad.fill(walnut, 100);
             try (NumberedLoad load = new NumberedLoad(walnut)) {

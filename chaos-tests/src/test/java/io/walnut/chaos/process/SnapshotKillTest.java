@@ -84,7 +84,9 @@ class SnapshotKillTest {
             load.verifyAt(cluster.nodes());
         }
         for (NodeLayout node : cluster.nodes()) {
-            assertThat(files(node.id(), "index")).as("index files of %s", node.id()).isNotEmpty();
+            assertThat(files(node.id(), "index"))
+                    .as("index files of %s", node.id())
+                    .isNotEmpty();
         }
     }
 
