@@ -13,8 +13,13 @@ import io.walnut.node.bench.SoakReport.Column;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
 import io.walnut.node.local.ThrowawayCluster;
+import io.walnut.node.raft.OfflineAppender;
 import io.walnut.node.rpc.admin.RemoteSnapshot;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -31,6 +36,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
 
 /** Fills one node and measures it at each stop of {@code bench soak}. PERFORMANCE.md states the method. Not thread-safe. */
 final class SoakBench implements AutoCloseable {
@@ -39,6 +45,13 @@ final class SoakBench implements AutoCloseable {
 
     private static final String PAUSE_METRIC = "walnut_snapshot_pause_seconds";
     private static final int WARM_UP_ROUNDS = 5;
+
+    /** Until its state is upgraded, the node keeps the index of a whole step in its heap. */
+    private static final long OFFLINE_STEP = 10_000_000;
+
+    /** About as many as the clients' appends put into one entry. */
+    private static final int BATCHES_PER_ENTRY = 200;
+
     private static final int CREATED_AT_ONCE = 1_000;
     private static final int OPENED_AT_ONCE = 250;
     private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
@@ -57,6 +70,8 @@ final class SoakBench implements AutoCloseable {
 
     /** The longest time for which a snapshot has held up applying since the last stop; NaN before the first snapshot. */
     private double pauseSeconds = Double.NaN;
+
+    private long offlineRecords;
 
     private record Place(String log, long offset) {}
 
@@ -80,7 +95,11 @@ final class SoakBench implements AutoCloseable {
         report.begin(emptyHeapBytes);
         createLogs(plan.logs(), plan::logName);
         for (long stop : plan.stops()) {
-            append(stop - fill.records());
+            while (plan.offline() && records() < stop) {
+                appendOffline(Math.min(stop - records(), OFFLINE_STEP));
+                report.progress(Figure.text((double) records()) + " of " + Figure.text((double) stop) + " records");
+            }
+            append(stop - records());
             report.add(measureStop(emptyHeapBytes));
         }
         if (plan.tails() > 0) {
@@ -89,9 +108,9 @@ final class SoakBench implements AutoCloseable {
     }
 
     private Map<Column, Double> measureStop(long emptyHeapBytes) throws IOException, InterruptedException {
-        report.progress("measuring at " + Figure.text((double) fill.records()) + " records");
+        report.progress("measuring at " + Figure.text((double) records()) + " records");
         Map<Column, Double> row = new EnumMap<>(Column.class);
-        row.put(Column.RECORDS, (double) fill.records());
+        row.put(Column.RECORDS, (double) records());
         row.put(Column.HEAP, (probe.liveHeapBytes() - emptyHeapBytes) / 1e6);
         row.put(Column.DISK, probe.diskBytes() / 1e6);
         measureReads(row);
@@ -112,9 +131,9 @@ final class SoakBench implements AutoCloseable {
 
     /** Appends to the logs, and meanwhile watches the disk, the node and its snapshots. */
     private void append(long records) throws IOException, InterruptedException {
-        long target = fill.records() + records;
+        long target = records() + records;
         long shownNanos = System.nanoTime();
-        long shownRecords = fill.records();
+        long shownRecords = records();
         CompletableFuture<Void> done = fill.append(Math.max(0, records));
         while (!isDone(done, LOOK_EVERY)) {
             if (disk.getUsableSpace() < SoakPlan.LEAST_FREE_BYTES) {
@@ -124,7 +143,7 @@ final class SoakBench implements AutoCloseable {
             notePause();
             long now = System.nanoTime();
             if (now - shownNanos >= PROGRESS_EVERY.toNanos()) {
-                long have = fill.records();
+                long have = records();
                 double rate = (have - shownRecords) * 1e9 / (now - shownNanos);
                 report.progress(Figure.text((double) have) + " of " + Figure.text((double) target) + " records, "
                         + Figure.text(rate) + " a second");
@@ -132,6 +151,45 @@ final class SoakBench implements AutoCloseable {
                 shownRecords = have;
             }
         }
+    }
+
+    private long records() {
+        return fill.records() + offlineRecords;
+    }
+
+    /** Stops the node, writes the entries that appends without a producer would cause, and waits until it has applied them. */
+    private void appendOffline(long records) throws IOException, InterruptedException {
+        List<LogInfo> logs;
+        try (Walnut walnut = cluster.client().build()) {
+            logs = walnut.list("soak-");
+        }
+        byte[] value = new byte[plan.recordBytes()];
+        random.nextBytes(value);
+        ByteBuffer batch = new BatchWriter().put(value).bytes();
+        CRC32C crc = new CRC32C();
+        crc.update(batch.duplicate());
+        cluster.stop(node.id());
+        try (var log = new OfflineAppender(node.dataDirectory().resolve("raft"))) {
+            for (long end = offlineRecords + records; offlineRecords < end && !throwaway.interrupted(); ) {
+                List<AppendItem> items = new ArrayList<>();
+                while (items.size() < BATCHES_PER_ENTRY && offlineRecords < end) {
+                    long id = logs.get((int) (offlineRecords++ % logs.size())).id();
+                    items.add(new AppendItem(id, 0, 0, 0, 1, (int) crc.getValue(), batch.duplicate()));
+                }
+                log.add(new Command.Append(System.currentTimeMillis(), items));
+            }
+        }
+        long _ = startAndAppend();
+        // The figures are those of a node that has caught up with its background work.
+        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long before;
+        long now = probe.cpuNanos();
+        do {
+            before = now;
+            Thread.sleep(LOOK_EVERY);
+            notePause();
+            now = probe.cpuNanos();
+        } while (now - before > LOOK_EVERY.toNanos() / 10 && System.nanoTime() - deadline < 0);
     }
 
     private void notePause() throws IOException, InterruptedException {
@@ -148,6 +206,10 @@ final class SoakBench implements AutoCloseable {
             List<LogInfo> logs = walnut.list("soak-").stream()
                     .filter(log -> log.endOffset() > 0)
                     .toList();
+            long found = logs.stream().mapToLong(LogInfo::endOffset).sum();
+            if (found != records()) {
+                throw new IOException("the node has " + found + " records, expected " + records());
+            }
             List<Place> forCompiler = randomPlaces(logs);
             for (int i = 0; i < WARM_UP_ROUNDS; i++) {
                 double _ = medianReadMs(walnut, forCompiler);
@@ -202,12 +264,17 @@ final class SoakBench implements AutoCloseable {
     private double restartSeconds() throws IOException, InterruptedException {
         long killed = System.nanoTime();
         cluster.kill(node.id());
+        return (startAndAppend() - killed) / 1e9;
+    }
+
+    /** Returns the value of {@link System#nanoTime} when the append was acknowledged. */
+    private long startAndAppend() throws IOException, InterruptedException {
         throwaway.guard(cluster::start);
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
         // A new client, because the pauses between the attempts of an old one would be measured, too.
         try (Walnut walnut = cluster.client().deadline(PATIENCE).build()) {
             walnut.append(PROBE_LOG, Record.of(new byte[plan.recordBytes()]));
-            return (System.nanoTime() - killed) / 1e9;
+            return System.nanoTime();
         }
     }
 

@@ -104,6 +104,12 @@ public final class SoakBenchCommand implements Callable<Integer>, WalnutCli.Benc
             description = "Heap of the node (default: ${DEFAULT-VALUE}, as for a server).")
     String heap = "512m";
 
+    @Option(
+            names = "--offline",
+            description = "Write the records into the log of the stopped node, which then applies them, instead of"
+                    + " sending them. This is many times faster.")
+    boolean offline;
+
     @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
     @Nullable
     Path json;
@@ -196,7 +202,8 @@ public final class SoakBenchCommand implements Callable<Integer>, WalnutCli.Benc
         if (counts.isEmpty()) {
             throw wrong("--stops is empty; expected numbers such as 500k,2M");
         }
-        return new SoakPlan(counts, logs, recordBytes, tails, Duration.ofMillis(Math.round(window * 1e3)), heap);
+        return new SoakPlan(
+                counts, logs, recordBytes, tails, Duration.ofMillis(Math.round(window * 1e3)), heap, offline);
     }
 
     private long count(String stop) {

@@ -9,8 +9,9 @@ import java.util.List;
  * @param stops numbers of records, in ascending order
  * @param tails number of idle tails; 0 to leave that measurement out
  * @param window how long the node's CPU time is measured, with and without the tails
+ * @param offline whether the records up to each stop are written into the log of the stopped node
  */
-record SoakPlan(List<Long> stops, int logs, int recordBytes, int tails, Duration window, String heap) {
+record SoakPlan(List<Long> stops, int logs, int recordBytes, int tails, Duration window, String heap, boolean offline) {
     /** Snapshots and restarts at each stop. */
     static final int REPEATS = 3;
 

@@ -62,8 +62,9 @@ final class SoakReport {
         target.println("Machine: " + machine.line());
         target.println("Node: one process with a heap of " + plan.heap() + ", of which " + Figure.text(emptyHeapMb)
                 + " MB are live while it is empty");
-        target.println("Load: " + SoakFill.CLIENTS + " clients append one record of " + plan.recordBytes()
-                + " B per batch to " + (plan.logs() == 1 ? "one log" : Figure.text(plan.logs()) + " logs"));
+        target.println("Load: " + (plan.offline() ? "the bench writes" : SoakFill.CLIENTS + " clients append")
+                + " one record of " + plan.recordBytes() + " B per batch to "
+                + (plan.logs() == 1 ? "one log" : Figure.text(plan.logs()) + " logs"));
         target.println("Restarts: the median of " + SoakPlan.REPEATS + ", each "
                 + Figure.text((double) plan.replayedRecords()) + " records after a snapshot");
         if (output == Output.TABLE) {
@@ -131,6 +132,7 @@ final class SoakReport {
         fields.put("heap", plan.heap());
         fields.put("logs", plan.logs());
         fields.put("record_bytes", plan.recordBytes());
+        fields.put("offline", plan.offline());
         fields.put("replayed_records", plan.replayedRecords());
         fields.put("empty_heap_mb", emptyHeapMb);
         fields.put("stops", stops.stream().map(SoakReport::fields).toList());

@@ -20,6 +20,8 @@ import javax.imageio.ImageIO;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 
 class SoakBenchTest {
@@ -31,7 +33,7 @@ class SoakBenchTest {
 
     @Test
     void aFigureThatTheNodeDoesNotReportIsShownAsMissing() throws IOException {
-        SoakPlan plan = new SoakPlan(List.of(1_000_000L), 1, 100, 10_000, Duration.ofSeconds(30), "512m");
+        SoakPlan plan = new SoakPlan(List.of(1_000_000L), 1, 100, 10_000, Duration.ofSeconds(30), "512m", false);
         Machine machine = new Machine("2 cores", "Linux", "ext4", "disk", "JDK 25");
         SoakReport report = new SoakReport(machine, plan, Output.TABLE, new PrintWriter(out), new PrintWriter(err));
         report.begin(12_000_000);
@@ -73,9 +75,10 @@ class SoakBenchTest {
     }
 
     /** Slow because it starts the node seven times. */
-    @Test
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
     @Tag("slow")
-    void measuresEveryStopAndLeavesNothingBehind(@TempDir Path results) throws IOException {
+    void measuresEveryStopAndLeavesNothingBehind(boolean offline, @TempDir Path results) throws IOException {
         Path json = results.resolve("soak.json");
         Path plot = results.resolve("soak.png");
         List<ProcessHandle> before = ProcessHandle.current().children().toList();
@@ -84,6 +87,7 @@ class SoakBenchTest {
                         "soak",
                         "--stops=500,2k",
                         "--logs=20",
+                        "--offline=" + offline,
                         "--tails=300",
                         "--window=0.2",
                         "--dir=" + directory,
