@@ -79,7 +79,7 @@
     <!-- Trimmed: what thousands of logs have given back would stay with the process, gigabytes of it. -->
     <surefire.jvm.args>-Xmx1g -XX:TrimNativeHeapInterval=5000 --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading</surefire.jvm.args>
 
-    <!-- Tests with these JUnit tags run in the profile 'full', and those with the others in profiles of their own: docs/TESTING.md -->
+    <!-- Tests with these JUnit tags run in the profile 'full', and those with the others in profiles of their own: docs/internals/testing.md -->
     <fullTestTags>full | process | container | namespace | lincheck | jazzer</fullTestTags>
     <otherTestTags>slow | ratis | kubernetes</otherTestTags>
     <excludedTestTags>${fullTestTags} | ${otherTestTags}</excludedTestTags>
@@ -543,7 +543,7 @@
                 </requireMavenVersion>
                 <dependencyConvergence/>
                 <bannedDependencies>
-                  <message>This version was replaced because of a security advisory. Use a later one: see docs/DEPENDENCIES.md.</message>
+                  <message>This version was replaced because of a security advisory. Use a later one: see docs/internals/dependencies.md.</message>
                   <excludes>
                     <exclude>ch.qos.logback:*:(,1.6.0)</exclude>
                     <exclude>com.google.guava:guava:(,33.8.0)</exclude>
@@ -646,7 +646,7 @@
       </build>
     </profile>
     <profile>
-      <!-- Adds the tests that take long or need more than a JDK: docs/TESTING.md -->
+      <!-- Adds the tests that take long or need more than a JDK: docs/internals/testing.md -->
       <id>full</id>
       <properties>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
@@ -773,7 +773,7 @@
       </build>
     </profile>
     <profile>
-      <!-- Other logs measured beside the engine: docs/PERFORMANCE.md -->
+      <!-- Other logs measured beside the engine: docs/reference/performance.md -->
       <id>peers</id>
       <modules>
         <module>wal-engine/peers</module>
@@ -793,7 +793,7 @@
       </properties>
     </profile>
     <profile>
-      <!-- The chart on a real cluster: docs/TESTING.md -->
+      <!-- The chart on a real cluster: docs/internals/testing.md -->
       <id>kubernetes</id>
       <properties>
         <includedTestTags>kubernetes</includedTestTags>

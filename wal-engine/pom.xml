@@ -162,7 +162,7 @@
       </properties>
     </profile>
     <profile>
-      <!-- Runs the JMH benchmarks once the tests are compiled: docs/PERFORMANCE.md -->
+      <!-- Runs the JMH benchmarks once the tests are compiled: docs/reference/performance.md -->
       <id>jmh</id>
       <properties>
         <jmh.args>-prof gc</jmh.args>

@@ -26,7 +26,7 @@ x-environment: &environment
   WALNUT_CLUSTER_ID: walnut-compose
   WALNUT_PEERS: n1=n1:7421:7420,n2=n2:7421:7420,n3=n3:7421:7420
   WALNUT_DATA_DIR: /var/lib/walnut/data
-  # The ports are published on loopback only. docs/INSTALL.md shows how to turn on TLS.
+  # The ports are published on loopback only. docs/operate/install.md shows how to turn on TLS.
   WALNUT_TLS_ALLOW_PLAINTEXT: "true"
   WALNUT_HTTP_CONSOLE: all
 

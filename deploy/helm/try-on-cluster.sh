@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the image and runs KubernetesTest, which docs/TESTING-hosts.md describes. It deletes the namespace walnut-test and drains
+# Builds the image and runs KubernetesTest, which docs/internals/testing-hosts.md describes. It deletes the namespace walnut-test and drains
 # a node, so give it a cluster for tests.
 # The cluster must run the images of this machine's Docker engine, serve node ports at 127.0.0.1, and have a default storage class.
 # Usage: try-on-cluster.sh KUBECONFIG [VALUES]   (VALUES: a file with what the cluster needs, such as persistence.takeOwnership)

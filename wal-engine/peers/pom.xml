@@ -77,7 +77,7 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- walnut wal bench, with the peers on the class path: docs/PERFORMANCE.md -->
+        <!-- walnut wal bench, with the peers on the class path: docs/reference/performance.md -->
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
         <executions>

@@ -1,4 +1,4 @@
-// A Walnut client for Node.js. docs/PROTOCOL.md describes the protocol and how to run this program.
+// A Walnut client for Node.js. docs/develop/protocol.md describes the protocol and how to run this program.
 const fs = require('node:fs');
 const path = require('node:path');
 const readline = require('node:readline');

@@ -1,4 +1,4 @@
-"""A Walnut client in Python. docs/PROTOCOL.md describes the protocol and how to run this program.
+"""A Walnut client in Python. docs/develop/protocol.md describes the protocol and how to run this program.
 
 example.py HOST:PORT,... append LOG PRODUCER_ID   appends each line of standard input exactly once
 example.py HOST:PORT,... tail LOG CURSOR          prints the records after the cursor until the log is sealed

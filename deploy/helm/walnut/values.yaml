@@ -1,4 +1,4 @@
-# docs/KUBERNETES.md explains how these values work together.
+# docs/operate/kubernetes.md explains how these values work together.
 
 # Number of nodes: 1, 3, 5 or 7. Change it with `helm upgrade`, not with `kubectl scale`.
 # Empty = the value `replicas`, which is its earlier name, or else 3.
@@ -78,7 +78,7 @@ access:
   # Instead of the values above: a secret with access.yaml and the files that it names.
   existingSecret: ""
 
-# Further configuration of every node, as in walnut.yaml (docs/CONFIGURATION.md), e.g. wal: {segment-size: 64MiB}.
+# Further configuration of every node, as in walnut.yaml (docs/reference/configuration.md), e.g. wal: {segment-size: 64MiB}.
 # Change ports with `ports`, not here, so that the services follow.
 config: {}
 
@@ -97,7 +97,7 @@ metrics:
   prometheusRule:
     enabled: false
     labels: {}
-    # The URL of your copy of docs/RUNBOOKS.md, for the links in the alerts.
+    # The URL of your copy of docs/operate/runbooks.md, for the links in the alerts.
     runbookUrl: ""
   # A ConfigMap for Grafana's sidecar.
   dashboard:
@@ -138,7 +138,7 @@ tolerations: []
 priorityClassName: ""
 # An existing service account. The pods get no token for the Kubernetes API.
 serviceAccountName: ""
-# Replaces the pods' securityContext as a whole. docs/KUBERNETES.md has the value for OpenShift. Empty = {runAsNonRoot: true,
+# Replaces the pods' securityContext as a whole. docs/operate/kubernetes.md has the value for OpenShift. Empty = {runAsNonRoot: true,
 # runAsUser: 7420, runAsGroup: 7420, fsGroup: 7420, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}.
 podSecurityContext: {}
 
@@ -149,5 +149,5 @@ affinity: {}
 # Further volumes and where the node's container mounts them, e.g. for backups. As `volumes` and `volumeMounts` of a pod.
 extraVolumes: []
 extraVolumeMounts: []
-# A constraint without a labelSelector gets that of the nodes. docs/KUBERNETES.md has an example.
+# A constraint without a labelSelector gets that of the nodes. docs/operate/kubernetes.md has an example.
 topologySpreadConstraints: []

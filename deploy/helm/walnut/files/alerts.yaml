@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: Prometheus cannot scrape any node of a cluster.
           description: No node of {{ $labels.job }} answers on its HTTP port.
-          runbook_url: docs/RUNBOOKS.md#walnutclusterdown
+          runbook_url: docs/operate/runbooks.md#walnutclusterdown
       - alert: WalnutNodeDown
         expr: >-
           (up{job=~".*walnut.*"} or up{container="walnut"} or up and on (namespace, job, instance) last_over_time(walnut_build_info[1d])) == 0
@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: Prometheus cannot scrape a node.
           description: Node {{ $labels.instance }} has not answered on its HTTP port for 2 minutes.
-          runbook_url: docs/RUNBOOKS.md#walnutnodedown
+          runbook_url: docs/operate/runbooks.md#walnutnodedown
       - alert: WalnutNoLeader
         expr: max by (namespace, job) (walnut_has_leader) == 0
         for: 30s
@@ -31,7 +31,7 @@ groups:
         annotations:
           summary: The cluster has no leader.
           description: No node of {{ $labels.job }} knows a leader. Appends fail.
-          runbook_url: docs/RUNBOOKS.md#walnutnoleader
+          runbook_url: docs/operate/runbooks.md#walnutnoleader
       - alert: WalnutNodeNotReady
         expr: walnut_ready == 0
         for: 5m
@@ -40,7 +40,7 @@ groups:
         annotations:
           summary: A node is not ready.
           description: Node {{ $labels.instance }} has not been ready for 5 minutes. Its /readyz says why.
-          runbook_url: docs/RUNBOOKS.md#walnutnodenotready
+          runbook_url: docs/operate/runbooks.md#walnutnodenotready
       - alert: WalnutFrequentElections
         expr: max by (namespace, job) (increase(walnut_leader_changes_total[15m])) > 5
         for: 5m
@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: The leader changes often.
           description: The leader of {{ $labels.job }} has changed more than 5 times in 15 minutes.
-          runbook_url: docs/RUNBOOKS.md#walnutfrequentelections
+          runbook_url: docs/operate/runbooks.md#walnutfrequentelections
       - alert: WalnutFollowerLag
         expr: max by (namespace, job, member) (walnut_follower_lag_entries) > 1000
         for: 5m
@@ -58,7 +58,7 @@ groups:
         annotations:
           summary: A follower stays behind the leader.
           description: Member {{ $labels.member }} lacks {{ $value }} committed entries.
-          runbook_url: docs/RUNBOOKS.md#walnutfollowerlag
+          runbook_url: docs/operate/runbooks.md#walnutfollowerlag
       - alert: WalnutAppendsRefused
         expr: sum by (namespace, job) (rate(walnut_append_refused_total[5m])) > 0
         for: 10m
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: The leader refuses appends.
           description: The leader of {{ $labels.job }} keeps refusing appends because of overload or their deadlines.
-          runbook_url: docs/RUNBOOKS.md#walnutappendsrefused
+          runbook_url: docs/operate/runbooks.md#walnutappendsrefused
       - alert: WalnutCertificateExpiring
         expr: walnut_tls_expiry_timestamp_seconds > 0 and walnut_tls_expiry_timestamp_seconds < time() + 7 * 86400
         for: 10m
@@ -76,7 +76,7 @@ groups:
         annotations:
           summary: A certificate expires within a week.
           description: The certificate of node {{ $labels.instance }} or of its CA expires at {{ $value | humanizeTimestamp }}.
-          runbook_url: docs/RUNBOOKS.md#walnutcertificateexpiring
+          runbook_url: docs/operate/runbooks.md#walnutcertificateexpiring
   - name: walnut.performance
     rules:
       - alert: WalnutAppendLatencyHigh
@@ -87,7 +87,7 @@ groups:
         annotations:
           summary: Appends are slow.
           description: The 99th percentile of appends to {{ $labels.job }} is {{ $value | humanizeDuration }}.
-          runbook_url: docs/RUNBOOKS.md#walnutappendlatencyhigh
+          runbook_url: docs/operate/runbooks.md#walnutappendlatencyhigh
       - alert: WalnutSyncLatencyHigh
         expr: histogram_quantile(0.99, rate(walnut_wal_sync_duration_seconds_bucket[5m])) > 0.05
         for: 10m
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: A node's disk is slow.
           description: The 99th percentile of syncs on node {{ $labels.instance }} is {{ $value | humanizeDuration }}.
-          runbook_url: docs/RUNBOOKS.md#walnutsynclatencyhigh
+          runbook_url: docs/operate/runbooks.md#walnutsynclatencyhigh
       - alert: WalnutBufferPoolMisses
         expr: |
           rate(walnut_wal_buffers_allocated_total[5m])
@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: The WAL allocates many buffers.
           description: On node {{ $labels.instance }}, {{ $value | humanizePercentage }} of the WAL's buffers do not come from its pool.
-          runbook_url: docs/RUNBOOKS.md#walnutbufferpoolmisses
+          runbook_url: docs/operate/runbooks.md#walnutbufferpoolmisses
       - alert: WalnutLockContention
         expr: |
           rate(walnut_wal_contended_appends_total[5m]) / rate(walnut_wal_appended_batches_total[5m]) > 0.05
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: Appends wait for the WAL's lock.
           description: On node {{ $labels.instance }}, {{ $value | humanizePercentage }} of appends wait for the WAL's lock.
-          runbook_url: docs/RUNBOOKS.md#walnutlockcontention
+          runbook_url: docs/operate/runbooks.md#walnutlockcontention
   - name: walnut.storage
     rules:
       - alert: WalnutDiskSpaceLow
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: A node's disk is almost full.
           description: Only {{ $value | humanizePercentage }} of the disk of node {{ $labels.instance }} is free.
-          runbook_url: docs/RUNBOOKS.md#walnutdiskspacelow
+          runbook_url: docs/operate/runbooks.md#walnutdiskspacelow
       - alert: WalnutCorruptionFound
         expr: |
           increase(walnut_wal_corrupt_ranges_total[1h]) > 0
@@ -141,7 +141,7 @@ groups:
         annotations:
           summary: A node has found damaged bytes in its log.
           description: Node {{ $labels.instance }} has found damage within the last hour. Check its disk, even if the damage is repaired.
-          runbook_url: docs/RUNBOOKS.md#walnutcorruptionfound
+          runbook_url: docs/operate/runbooks.md#walnutcorruptionfound
   # Every node reports the alarms of all members.
   - name: walnut.alarms
     rules:
@@ -152,7 +152,7 @@ groups:
         annotations:
           summary: A member's disk is full.
           description: Member {{ $labels.member }} has no room for the next segment. Add room, or trim or remove logs.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmnospace
+          runbook_url: docs/operate/runbooks.md#walnutalarmnospace
       - alert: WalnutAlarmDamage
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="damage"}) > 0
         for: 5m
@@ -161,7 +161,7 @@ groups:
         annotations:
           summary: A member's log has damage that is not repaired.
           description: Member {{ $labels.member }} has damaged or missing entries in its log. Keep all members running.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmdamage
+          runbook_url: docs/operate/runbooks.md#walnutalarmdamage
       - alert: WalnutAlarmLostRecords
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lost-records"}) > 0
         labels:
@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: Records are lost.
           description: Member {{ $labels.member }} lacks records of which no member has a good copy. Restore a backup, or accept the loss.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmlostrecords
+          runbook_url: docs/operate/runbooks.md#walnutalarmlostrecords
       - alert: WalnutAlarmSlowDisk
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="slow-disk"}) > 0
         for: 2m
@@ -178,7 +178,7 @@ groups:
         annotations:
           summary: A member's disk hangs or is much slower than the others.
           description: Member {{ $labels.member }} has a slow disk. Check the device.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmslowdisk
+          runbook_url: docs/operate/runbooks.md#walnutalarmslowdisk
       - alert: WalnutAlarmClock
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="clock"}) > 0
         for: 5m
@@ -187,7 +187,7 @@ groups:
         annotations:
           summary: A member's clock is wrong.
           description: Member {{ $labels.member }} has a clock that differs from the others by more than 5 s. Check time synchronisation.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmclock
+          runbook_url: docs/operate/runbooks.md#walnutalarmclock
       - alert: WalnutAlarmFutureTime
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="future-time"}) > 0
         for: 5m
@@ -196,7 +196,7 @@ groups:
         annotations:
           summary: The time of the logs is in the future, so records do not age.
           description: The leader {{ $labels.member }} cannot set the time of the logs back. Start and upgrade all members, and check their clocks.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmfuturetime
+          runbook_url: docs/operate/runbooks.md#walnutalarmfuturetime
       - alert: WalnutAlarmHeap
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
         for: 5m
@@ -205,7 +205,7 @@ groups:
         annotations:
           summary: A member's heap is nearly full of logs, cursors or producers.
           description: The state takes over 80 % of its limit on member {{ $labels.member }}. Delete what is no longer used, or raise the heap.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmheap
+          runbook_url: docs/operate/runbooks.md#walnutalarmheap
       - alert: WalnutHeapFull
         expr: increase(walnut_state_heap_refused_total[5m]) > 0
         labels:
@@ -213,7 +213,7 @@ groups:
         annotations:
           summary: Requests are refused because a member's heap is full.
           description: The leader {{ $labels.instance }} refuses new logs, cursors, producers or compactions. Delete what is no longer used, or raise the heap.
-          runbook_url: docs/RUNBOOKS.md#walnutheapfull
+          runbook_url: docs/operate/runbooks.md#walnutheapfull
       - alert: WalnutAlarmLagging
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lagging"}) > 0
         for: 5m
@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: A member is more than 10 s behind.
           description: Member {{ $labels.member }} is behind the leader. Run 'walnut explain why-lagging'.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmlagging
+          runbook_url: docs/operate/runbooks.md#walnutalarmlagging
       - alert: WalnutAlarmUnreachable
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="unreachable"}) > 0
         for: 2m
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: A member does not answer the leader.
           description: Member {{ $labels.member }} does not answer. Start it, or check the network to its peer port.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmunreachable
+          runbook_url: docs/operate/runbooks.md#walnutalarmunreachable
       - alert: WalnutAlarmSecurity
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="security"}) > 0
         for: 10m
@@ -240,4 +240,4 @@ groups:
         annotations:
           summary: A member's access file or certificates need attention.
           description: Member {{ $labels.member }} has a different access file, cannot reload its credentials, or has an expiring certificate. See its log.
-          runbook_url: docs/RUNBOOKS.md#walnutalarmsecurity
+          runbook_url: docs/operate/runbooks.md#walnutalarmsecurity

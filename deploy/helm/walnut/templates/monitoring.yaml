@@ -44,7 +44,7 @@ metadata:
   labels:
     {{- merge (include "walnut.labels" . | fromYaml) ($rule.labels | default dict) | toYaml | nindent 4 }}
 spec:
-  {{- .Files.Get "files/alerts.yaml" | required "files/alerts.yaml is missing from the chart" | replace "docs/RUNBOOKS.md" ($rule.runbookUrl | default "docs/RUNBOOKS.md") | nindent 2 }}
+  {{- .Files.Get "files/alerts.yaml" | required "files/alerts.yaml is missing from the chart" | replace "docs/operate/runbooks.md" ($rule.runbookUrl | default "docs/operate/runbooks.md") | nindent 2 }}
 {{- end }}
 {{- if $dashboard.enabled }}
 ---

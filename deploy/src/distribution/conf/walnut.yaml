@@ -1,5 +1,5 @@
 # Configuration of one node: bin/walnut server --config conf/walnut.yaml
-# docs/CONFIGURATION.md describes every key. --print-config shows the values in effect.
+# docs/reference/configuration.md describes every key. --print-config shows the values in effect.
 config:
   version: 2
 node:

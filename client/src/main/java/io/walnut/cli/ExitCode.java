@@ -2,7 +2,7 @@ package io.walnut.cli;
 
 import io.walnut.client.WalnutException;
 
-/** The exit codes of the program. They are stable and documented in docs/CLI.md. */
+/** The exit codes of the program. They are stable and documented in docs/reference/cli.md. */
 public final class ExitCode {
     public static final int OK = 0;
     /** A failure of the program, of a node, or of a local file. */

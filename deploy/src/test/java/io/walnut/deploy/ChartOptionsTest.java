@@ -102,7 +102,7 @@ class ChartOptionsTest {
 
     @Test
     void theDocumentedValuesForOpenShiftLeaveAllIdsToTheCluster() throws IOException {
-        String documented = Files.readString(Path.of("../docs/KUBERNETES.md"))
+        String documented = Files.readString(Path.of("../docs/operate/kubernetes.md"))
                 .split("### OpenShift", 2)[1]
                 .split("```(yaml)?", 3)[1];
 

@@ -28,13 +28,15 @@ class DistributionTest {
     void everyPageThatItsReadmeLinksIsIncluded() throws Exception {
         List<String> included = groups(INCLUDE, Path.of("src", "assembly", "contents.xml"));
         List<String> pages = groups(LINK, Path.of("src", "distribution", "README.md"));
-        assertThat(pages).contains("docs/OPERATIONS.md", "docs/ENGINE.md").allSatisfy(page -> {
-            assertThat(ROOT.resolve(page)).exists();
-            assertThat(included)
-                    .as(page)
-                    .anyMatch(glob -> FileSystems.getDefault()
-                            .getPathMatcher("glob:" + glob)
-                            .matches(Path.of(page)));
-        });
+        assertThat(pages)
+                .contains("docs/operate/operations.md", "docs/develop/engine.md")
+                .allSatisfy(page -> {
+                    assertThat(ROOT.resolve(page)).exists();
+                    assertThat(included)
+                            .as(page)
+                            .anyMatch(glob -> FileSystems.getDefault()
+                                    .getPathMatcher("glob:" + glob)
+                                    .matches(Path.of(page)));
+                });
     }
 }

@@ -14,7 +14,7 @@ class DocumentedPackagesTest {
 
     @Test
     void everyPackageIsInTheArchitecturePage() throws IOException {
-        String page = Files.readString(ROOT.resolve("docs/ARCHITECTURE.md"));
+        String page = Files.readString(ROOT.resolve("docs/internals/architecture.md"));
         for (String module : List.of("wal-engine", "raft-node", "client", "chaos-tests")) {
             Path sources = ROOT.resolve(module).resolve("src/main/java");
             try (Stream<Path> files = Files.walk(sources)) {

@@ -34,13 +34,13 @@ class AlertRulesTest {
 
     @Test
     void eachRuleHasASeverityAndARunbookAndIsInTheGuide() throws Exception {
-        String guide = Files.readString(Path.of("../docs/OBSERVE.md"));
+        String guide = Files.readString(Path.of("../docs/operate/monitoring.md"));
 
         assertThat(Prometheus.rules()).isNotEmpty().allSatisfy(rule -> {
             String name = rule.get("alert").asText();
             assertThat(rule.at("/labels/severity").asText()).isIn("critical", "warning", "info");
             assertThat(rule.at("/annotations/runbook_url").asText())
-                    .isEqualTo("docs/RUNBOOKS.md#" + name.toLowerCase(Locale.ROOT));
+                    .isEqualTo("docs/operate/runbooks.md#" + name.toLowerCase(Locale.ROOT));
             assertThat(guide).contains("`" + name + "`");
         });
     }

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Generates the tables of {@code docs/METRICS.md}. Each stands between two comments that name its group. */
+/** Generates the tables of {@code docs/reference/metrics.md}. Each stands between two comments that name its group. */
 final class MetricsPage {
     private MetricsPage() {}
 
@@ -16,7 +16,7 @@ final class MetricsPage {
             int from = result.indexOf(begin);
             int to = result.indexOf("<!-- end -->", from);
             if (from < 0 || to < 0) {
-                throw new AssertionError("docs/METRICS.md has no section that begins with " + begin);
+                throw new AssertionError("docs/reference/metrics.md has no section that begins with " + begin);
             }
             result = result.substring(0, from) + begin + table(group) + result.substring(to);
         }

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 @SuppressWarnings("NullAway.Init")
 @Tag("full")
 class MonitoringTest {
-    private static final Path PAGE = Path.of("../docs/METRICS.md");
+    private static final Path PAGE = Path.of("../docs/reference/metrics.md");
     private static final Path DASHBOARD = Path.of("../deploy/helm/walnut/files/dashboard.json");
     private static final Record RECORD = Record.of(new byte[1_000]);
     private static final int LAST = Integer.MAX_VALUE;

@@ -380,9 +380,9 @@ class NodeTest {
                         .filter(line -> line.startsWith("# TYPE "))
                         .map(line -> line.split(" ", -1)[2])
                         .toList())
-                .as("metrics that docs/METRICS.md knows")
+                .as("metrics that docs/reference/metrics.md knows")
                 .isNotEmpty()
-                .allSatisfy(name -> assertThat(Files.readString(Path.of("../docs/METRICS.md")))
+                .allSatisfy(name -> assertThat(Files.readString(Path.of("../docs/reference/metrics.md")))
                         .contains("`" + name + "`"));
     }
 }

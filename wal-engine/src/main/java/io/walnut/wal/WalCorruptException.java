@@ -12,7 +12,7 @@ public final class WalCorruptException extends WalException {
     private static final long serialVersionUID = 1;
 
     /** Where operators find what to do. */
-    public static final String ADVICE = "What to do: docs/OPERATIONS.md, \"A damaged log\"";
+    public static final String ADVICE = "What to do: docs/operate/operations.md, \"A damaged log\"";
 
     private final transient List<LsnRange> ranges;
     private final transient Optional<RecoveryReport> report;

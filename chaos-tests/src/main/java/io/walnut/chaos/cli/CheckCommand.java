@@ -37,7 +37,9 @@ final class CheckCommand implements Callable<Integer> {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final TypeReference<LinkedHashMap<String, Object>> FIELDS = new TypeReference<>() {};
 
-    @Parameters(paramLabel = "FILE", description = "History to judge, one operation per line (docs/HISTORIES.md).")
+    @Parameters(
+            paramLabel = "FILE",
+            description = "History to judge, one operation per line (docs/internals/histories.md).")
     Path file;
 
     @Mixin

@@ -20,9 +20,11 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "export",
         mixinStandardHelpOptions = true,
-        description = "Convert a history for other checkers (docs/HISTORIES.md describes the formats).")
+        description = "Convert a history for other checkers (docs/internals/histories.md describes the formats).")
 final class ExportCommand implements Callable<Integer> {
-    @Parameters(paramLabel = "FILE", description = "History to convert, one operation per line (docs/HISTORIES.md).")
+    @Parameters(
+            paramLabel = "FILE",
+            description = "History to convert, one operation per line (docs/internals/histories.md).")
     Path file;
 
     @Option(

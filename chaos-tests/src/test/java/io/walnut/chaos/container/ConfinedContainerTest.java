@@ -9,7 +9,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The image with the restrictions of docs/INSTALL.md and the Compose file, seen from inside. */
+/** The image with the restrictions of docs/operate/install.md and the Compose file, seen from inside. */
 @Tag("container")
 class ConfinedContainerTest {
     @Test

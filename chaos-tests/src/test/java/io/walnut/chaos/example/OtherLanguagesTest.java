@@ -49,7 +49,8 @@ class OtherLanguagesTest {
         String output = new String(check.getInputStream().readAllBytes(), UTF_8);
         if (check.waitFor() != 0) {
             Prerequisites.missing(
-                    "the examples in other languages cannot run; docs/PROTOCOL.md says what to install: " + output);
+                    "the examples in other languages cannot run; docs/develop/protocol.md says what to install: "
+                            + output);
         }
     }
 

@@ -12,6 +12,7 @@ class SimulationDocumentTest {
     void thePageShowsTheTestThatRunsHere() throws Exception {
         String test = Files.readString(Path.of("src/test/java/io/walnut/chaos/example/SimulationExampleTest.java"));
         String shown = test.substring(test.indexOf("import "));
-        assertThat(Files.readString(Path.of("..", "docs", "SIMULATION.md"))).contains("```java\n" + shown + "```");
+        assertThat(Files.readString(Path.of("..", "docs", "develop/simulation.md")))
+                .contains("```java\n" + shown + "```");
     }
 }

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 class HangingDiskTest {
     private static final String LOG = "log";
 
-    /** What docs/OPERATIONS.md promises is less than half of that. */
+    /** What docs/operate/operations.md promises is less than half of that. */
     private static final Duration RECOVERY = Duration.ofSeconds(5);
 
     @TempDir

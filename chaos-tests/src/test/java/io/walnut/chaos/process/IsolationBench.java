@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * disturbed phases alternate, so that a change in the machine's speed affects both. A benchmark, not a test: its name keeps it out
  * of the build. {@code -Drow=garbage} measures only the rows with that word in their name, and {@code -Dtls=true} turns on TLS.
  * {@code -Dleader-only=true} leaves out the threads that would disturb a follower, which usually has cores of its own.
- * docs/PERFORMANCE.md has the command.
+ * docs/reference/performance.md has the command.
  */
 class IsolationBench {
     private static final String QUOTA_BYTES = System.getProperty("quota.client-bytes", "2MiB");

@@ -209,7 +209,7 @@ public abstract class StorageCommand implements Callable<Integer>, WalnutCli.Clu
                                             .allMatch(report -> report.getDamagedPlaces() == 0
                                                     && report.getFailure().isEmpty())
                                     ? "walnut: the loss is accepted"
-                                    : "walnut: damage remains; see docs/STORAGE.md, \"Lost records\"");
+                                    : "walnut: damage remains; see docs/operate/storage.md, \"Lost records\"");
             return after;
         }
     }

@@ -83,7 +83,7 @@ public final class BackupCommand implements Runnable {
                 spec.commandLine()
                         .getErr()
                         .println(Printable.of("walnut: " + e.getMessage()
-                                + "; no backup was added or removed. See docs/BACKUP.md, \"Damage\""));
+                                + "; no backup was added or removed. See docs/operate/backup.md, \"Damage\""));
                 return ExitCode.DAMAGED;
             }
         }

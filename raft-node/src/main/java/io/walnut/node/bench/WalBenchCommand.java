@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
         name = "bench",
         mixinStandardHelpOptions = true,
         description = {
-            "Measure the write-ahead log without a cluster, row by row as in docs/PERFORMANCE.md. If fio is installed, it"
+            "Measure the write-ahead log without a cluster, row by row as in docs/reference/performance.md. If fio is installed, it"
                     + " measures the same disk alongside.",
             "Ctrl-C stops early: it prints the current row with the results so far and removes the files.",
             "Exit code 1: a row could not be measured."

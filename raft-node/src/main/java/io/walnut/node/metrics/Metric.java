@@ -19,7 +19,7 @@ import java.util.Locale;
 
 /**
  * Every metric of a node, except for those of the JVM. The name of a constant in lower case is the name in a scrape; it uses the
- * words of the glossary and ends with the base unit. The tables of {@code docs/METRICS.md} are generated from this class.
+ * words of the glossary and ends with the base unit. The tables of {@code docs/reference/metrics.md} are generated from this class.
  */
 public enum Metric {
     WALNUT_HAS_LEADER(CLUSTER, GAUGE, "1 while the node knows a leader. Without one, appends fail."),

@@ -6,7 +6,7 @@ import static io.walnut.node.support.Finding.time;
 import java.util.List;
 import java.util.Set;
 
-/** Judges what {@link DiskProbe} finds. docs/CLI.md lists the limits. */
+/** Judges what {@link DiskProbe} finds. docs/reference/cli.md lists the limits. */
 final class DiskVerdicts {
     /** Five segments of the default size. */
     private static final long LEAST_ROOM_BYTES = 320L << 20;

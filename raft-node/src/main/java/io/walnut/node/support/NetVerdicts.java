@@ -3,7 +3,7 @@ package io.walnut.node.support;
 import static io.walnut.node.support.Finding.size;
 import static io.walnut.node.support.Finding.time;
 
-/** Judges what {@link NetProbe} finds. docs/CLI.md lists the limits. */
+/** Judges what {@link NetProbe} finds. docs/reference/cli.md lists the limits. */
 final class NetVerdicts {
     private static final long SLOW_TRIP_US = 10_000;
 

@@ -107,7 +107,7 @@ class ApiRightsTest {
 
         assertThat(MATRIX.stream().map(row -> row.split("[ ?]", 2)[0]).distinct())
                 .containsExactlyElementsOf(routes);
-        assertThat(Files.readString(Path.of("../docs/CONSOLE.md")))
+        assertThat(Files.readString(Path.of("../docs/operate/console.md")))
                 .contains(routes.stream().map(route -> "| `" + route + "` |").toList());
     }
 

@@ -119,7 +119,8 @@ class ConsoleBrowserTest {
     private static Path requireTools() {
         Optional<Path> chromium = onPath("chromium").or(() -> onPath("chromium-browser"));
         if (chromium.isEmpty() || onPath("node").isEmpty() || !Files.exists(SCRIPTS.resolve("node_modules"))) {
-            Prerequisites.missing("the console cannot be tested in a browser; docs/CONSOLE.md says what to install");
+            Prerequisites.missing(
+                    "the console cannot be tested in a browser; docs/operate/console.md says what to install");
         }
         return chromium.orElseThrow();
     }

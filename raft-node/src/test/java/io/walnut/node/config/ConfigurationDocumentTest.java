@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class ConfigurationDocumentTest {
     @Test
     void everyKeyStandsInTheDocumentWithItsDefault() throws Exception {
-        String document = Files.readString(Path.of("../docs/CONFIGURATION.md"));
+        String document = Files.readString(Path.of("../docs/reference/configuration.md"));
 
         for (Setting<?> setting : Settings.ALL) {
             String fallback = setting.fallback() == null ? "must be given" : "`" + setting.fallback() + "`";

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * Skips the tests of Ratis's suites that cannot pass on our log or transport, and reports why. Only the profile {@code
- * ratis-suites} loads this extension. Keep the list in step with docs/TESTING-ratis.md.
+ * ratis-suites} loads this extension. Keep the list in step with docs/internals/testing-ratis.md.
  */
 public final class KnownRatisDifferences implements ExecutionCondition {
     /** What a run must use for a difference to apply. A control with Ratis's own parts runs the test. */

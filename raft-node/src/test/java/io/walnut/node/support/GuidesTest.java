@@ -28,7 +28,7 @@ class GuidesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"RUNBOOKS.md", "TROUBLESHOOTING.md", "PRODUCTION.md"})
+    @ValueSource(strings = {"operate/runbooks.md", "operate/troubleshooting.md", "operate/checklist.md"})
     void everyCommandParses(String guide) throws IOException {
         CommandLine walnut = Main.commandLine();
 
@@ -40,7 +40,7 @@ class GuidesTest {
 
     @Test
     void everyAlarmHasARunbook() throws IOException {
-        assertThat(found("(?m)^Alarm `([a-z-]+)`", DOCS.resolve("RUNBOOKS.md")))
+        assertThat(found("(?m)^Alarm `([a-z-]+)`", DOCS.resolve("operate/runbooks.md")))
                 .containsExactlyInAnyOrderElementsOf(List.of(Alarm.Kind.values()).stream()
                         .map(String::valueOf)
                         .toList());

@@ -252,7 +252,7 @@ class WalCommandTest {
                 .contains("LSNs 0..12 good up to byte 53248, LSNs 12..20 in doubt");
         assertThat(err.toString())
                 .startsWith("walnut: durable bytes are wrong")
-                .contains("docs/OPERATIONS.md")
+                .contains("docs/operate/operations.md")
                 .hasLineCount(1);
     }
 

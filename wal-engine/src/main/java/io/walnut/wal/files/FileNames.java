@@ -1,6 +1,6 @@
 package io.walnut.wal.files;
 
-/** Names and endings of unfinished files, and of damaged ones that were set aside. See {@code docs/FORMAT.md}. */
+/** Names and endings of unfinished files, and of damaged ones that were set aside. See {@code docs/internals/format.md}. */
 public final class FileNames {
     /** Output of a compaction. */
     public static final String COMPACTED = "COMPACTED.tmp";

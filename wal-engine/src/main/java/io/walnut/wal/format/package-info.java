@@ -1,5 +1,5 @@
 /**
- * The layouts of the files on disk with their readers and writers, one class for each. {@code docs/FORMAT.md} describes the
+ * The layouts of the files on disk with their readers and writers, one class for each. {@code docs/internals/format.md} describes the
  * format. Imports nothing else of the engine.
  */
 @NullMarked

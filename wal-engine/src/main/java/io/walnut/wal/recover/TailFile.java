@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A segment file of the tail, which is not listed in the manifest, and its judgement by the lower rows of the decision table in
- * {@code docs/FORMAT.md}.
+ * {@code docs/internals/format.md}.
  *
  * @param header null if the first block is not a good header
  * @param blank whether the file contains only zeros

@@ -4,7 +4,7 @@ package io.walnut.wal.recovery;
  * The state of one segment as found by recovery.
  *
  * @param segmentId id of the segment
- * @param verdict verdict from the decision table in {@code docs/FORMAT.md}
+ * @param verdict verdict from the decision table in {@code docs/internals/format.md}
  * @param baseLsn first LSN of the segment
  * @param endLsn LSN after the last good record before any damage
  * @param corruptToLsn if the segment is corrupt, the LSN after the last record that is known to have been in it; otherwise

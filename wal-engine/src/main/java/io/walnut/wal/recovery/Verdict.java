@@ -1,6 +1,6 @@
 package io.walnut.wal.recovery;
 
-/** The verdict of recovery on a segment, from the decision table in {@code docs/FORMAT.md}. */
+/** The verdict of recovery on a segment, from the decision table in {@code docs/internals/format.md}. */
 public enum Verdict {
     /** A segment listed in the manifest whose header, footer and table agree with it. */
     SEALED("sealed", false),

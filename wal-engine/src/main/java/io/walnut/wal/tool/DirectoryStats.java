@@ -108,7 +108,7 @@ public record DirectoryStats(
                 } catch (NoSuchFileException e) { // perhaps trimmed after the manifest was read
                     if (!storage.exists(Manifest.NAME)) {
                         throw new WalCorruptException(directory + " has segments but no " + Manifest.NAME
-                                + "; see docs/OPERATIONS.md for what to do");
+                                + "; see docs/operate/operations.md for what to do");
                     }
                     if (attempt == ATTEMPTS) {
                         throw new WalCorruptException(e.getFile() + " is listed in " + Manifest.NAME + " but missing");
@@ -208,7 +208,7 @@ public record DirectoryStats(
             return Manifest.read(bytes(storage, Manifest.NAME));
         } catch (InvalidBytesException e) {
             throw new WalCorruptException(
-                    Manifest.NAME + ": " + e.getMessage() + "; see docs/OPERATIONS.md for what to do");
+                    Manifest.NAME + ": " + e.getMessage() + "; see docs/operate/operations.md for what to do");
         } catch (NewerVersionException e) {
             throw new IOException(Manifest.NAME + ": " + e.getMessage() + "; run 'verify' for details", e);
         }

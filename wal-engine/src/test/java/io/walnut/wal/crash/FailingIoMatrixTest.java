@@ -37,7 +37,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * Every operation of the storage fails, by every error, at every moment, at each of its occurrences there, once and for good; the
- * outcome is the one that the table of docs/FAILING-IO.md has. Whatever it is, what was acknowledged is there when the log is opened
+ * outcome is the one that the table of docs/internals/failing-io.md has. Whatever it is, what was acknowledged is there when the log is opened
  * again; and a log that says that it works on does.
  */
 @ExtendWith(QuietLog.class)
@@ -441,12 +441,12 @@ class FailingIoMatrixTest {
         return Scenario.contents(Wal.open(FaultyStorage.of(files), DamagedFile.options(0)));
     }
 
-    /** The tables of docs/FAILING-IO.md: failure, operation and moment, and what comes of it. */
+    /** The tables of docs/internals/failing-io.md: failure, operation and moment, and what comes of it. */
     private static Map<String, String> document() throws IOException {
         Map<String, String> cells = new LinkedHashMap<>();
         List<String> head = List.of();
         String table = "";
-        for (String line : Files.readAllLines(Path.of("..", "docs", "FAILING-IO.md"))) {
+        for (String line : Files.readAllLines(Path.of("..", "docs", "internals/failing-io.md"))) {
             List<String> columns =
                     Arrays.stream(line.split("\\|", -1)).map(String::strip).toList();
             if (line.startsWith("| by ")) {

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
-/** The decision table of {@code docs/FORMAT.md}, line by line. */
+/** The decision table of {@code docs/internals/format.md}, line by line. */
 class RecoveryTableTest {
     private static final UUID LOG = new UUID(1, 2);
     private static final int BLOCK = 4096;
@@ -374,7 +374,7 @@ class RecoveryTableTest {
 
     @Test
     void theTableOfTheDocumentIsThisOne() throws Exception {
-        List<String> lines = Files.readAllLines(Path.of("..", "docs", "FORMAT.md"));
+        List<String> lines = Files.readAllLines(Path.of("..", "docs", "internals/format.md"));
         List<String> documented = new ArrayList<>();
         for (int i = lines.indexOf("| found | verdict | what happens |") + 2;
                 lines.get(i).startsWith("|");

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Whatever bytes a file has: what reads them says that they are wrong by its own type, or takes them for what is written again
  * as the same. Checksums are made right first, or nothing behind them would be reached. In the build only the seeds run; how to
- * fuzz: docs/TESTING.md.
+ * fuzz: docs/internals/testing.md.
  */
 @Tag("jazzer")
 class FormatFuzzTest {

@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Files of this version of the format, kept: today's code writes them byte for byte, reads them, and they are what
- * {@code docs/FORMAT.md} draws. After a change of the format write them anew:
+ * {@code docs/internals/format.md} draws. After a change of the format write them anew:
  *
  * <pre>{@code mvn -pl wal-engine test -Dtest=GoldenFilesTest -Dwalnut.golden=write}</pre>
  */

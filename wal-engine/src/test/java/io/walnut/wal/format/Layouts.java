@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The drawings of {@code docs/FORMAT.md}, read as tables: the name of a field and its offset. */
+/** The drawings of {@code docs/internals/format.md}, read as tables: the name of a field and its offset. */
 final class Layouts {
     private final List<String> lines;
 
@@ -16,7 +16,7 @@ final class Layouts {
     }
 
     static Layouts ofTheDocument() throws IOException {
-        return new Layouts(Files.readAllLines(Path.of("..", "docs", "FORMAT.md")));
+        return new Layouts(Files.readAllLines(Path.of("..", "docs", "internals/format.md")));
     }
 
     /** The first ruler behind a line that begins so: offsets, a border, names under the border's columns. */
@@ -68,6 +68,6 @@ final class Layouts {
                 return i;
             }
         }
-        throw new AssertionError("docs/FORMAT.md has no " + title);
+        throw new AssertionError("docs/internals/format.md has no " + title);
     }
 }

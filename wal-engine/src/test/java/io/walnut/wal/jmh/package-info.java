@@ -1,4 +1,4 @@
-/** JMH benchmarks of the engine's parts; docs/PERFORMANCE.md has the command. Compiled with the tests, run by nobody but you. */
+/** JMH benchmarks of the engine's parts; docs/reference/performance.md has the command. Compiled with the tests, run by nobody but you. */
 @NullMarked
 package io.walnut.wal.jmh;
 

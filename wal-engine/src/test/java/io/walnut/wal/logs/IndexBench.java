@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 
 /**
  * Feeds the index of named logs directly, without a WAL, and prints what it costs at each power of ten. Times are the
- * processor time of its only thread. See PERFORMANCE.md.
+ * processor time of its only thread. See docs/reference/performance.md.
  *
  * <p>Arguments: an empty directory, the number of batches, and the number of logs.
  */

@@ -29,7 +29,7 @@ class LogIndexTest {
             + ("02" + "0003" + "622f63" + "e807" + "00" + "00" + "00" + "01" + "00" + "00")
             + "58395c5e";
 
-    /** Read beside docs/FORMAT-logs.md. */
+    /** Read beside docs/internals/format-logs.md. */
     private static final String GOLDEN_IMAGE =
             "574c4f4753" + "02" + "0000000000000003" + "0000000000001389" + "00000002"
                     + ("01" + "0001" + "61" + "e807" + "8927" + "01" + "af02" + "00")

@@ -27,7 +27,7 @@ import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The examples of docs/ENGINE.md, which quotes what stands between the marks. */
+/** The examples of docs/develop/engine.md, which quotes what stands between the marks. */
 class EngineAloneTest {
     @TempDir
     Path directory;
@@ -170,7 +170,7 @@ class EngineAloneTest {
     /** What the page quotes is what is compiled here. */
     @Test
     void thePageQuotesTheseExamples() throws Exception {
-        String page = Files.readString(Path.of("..", "docs", "ENGINE.md"));
+        String page = Files.readString(Path.of("..", "docs", "develop/engine.md"));
         String source = Files.readString(
                 Path.of("src", "test", "java", "io", "walnut", "wal", "store", "EngineAloneTest.java"));
         for (String example : List.of("wal", "store", "interval", "compact", "copies")) {

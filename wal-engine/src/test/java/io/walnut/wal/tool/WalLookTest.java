@@ -223,7 +223,7 @@ class WalLookTest {
         assertThatThrownBy(
                         () -> WalLook.each(damaged, OptionalLong.empty(), lost -> {}, record -> seen.add(record.lsn())))
                 .isInstanceOf(WalCorruptException.class)
-                .hasMessageContaining("docs/OPERATIONS.md");
+                .hasMessageContaining("docs/operate/operations.md");
         assertThat(seen)
                 .containsExactlyElementsOf(LongStream.range(0, row.good).boxed().toList());
         assertThatThrownBy(() -> WalLook.verify(damaged)).isInstanceOfSatisfying(WalCorruptException.class, refused -> {

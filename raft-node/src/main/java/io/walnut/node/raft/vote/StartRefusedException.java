@@ -57,14 +57,14 @@ public final class StartRefusedException extends IOException {
                         + " without data that is worth keeping can be deleted";
             case OTHER_HISTORY ->
                 "if the other members have the right records, move this data directory aside and start the node with an empty one"
-                        + " and all members in cluster.peers. If this node has them, keep the directory and correct cluster.peers; see docs/MEMBERS.md, \"Foreign directories\"";
+                        + " and all members in cluster.peers. If this node has them, keep the directory and correct cluster.peers; see docs/operate/members.md, \"Foreign directories\"";
             case NEWER_FORMAT -> "run the newer version of Walnut that wrote this file; it is not damaged";
             case RECORDS_LOST, PROMISE_DAMAGED ->
                 "restore the newest copy of the data directory; or, to continue with the records that are left, delete this file"
                         + " and start the node again";
             case VOTE_TWIN_MISSING, VOTE_TWIN_CORRUPT, VOTE_MISMATCH, VOTE_LOST, SNAPSHOT_MISSING ->
                 "keep the directory, and start this member with an empty one while all other members are running, as described in"
-                        + " docs/MEMBERS.md, \"Lost disks\". A single node needs its backup";
+                        + " docs/operate/members.md, \"Lost disks\". A single node needs its backup";
         };
     }
 
