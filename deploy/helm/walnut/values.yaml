@@ -67,7 +67,7 @@ tls:
   # Raise it to renew the certificates of the chart's CA. The CA stays, and the pods do not restart.
   revision: 1
 
-# Rights of clients (SECURITY.md). Without rules or a secret, every client certificate of the CA may do everything.
+# Rights of clients (docs/operate/security.md). Without rules or a secret, every client certificate of the CA may do everything.
 access:
   # The access file, e.g. rights: [{who: "client:orders", logs: "orders/*", verbs: [create, append, read]}].
   rules: {}

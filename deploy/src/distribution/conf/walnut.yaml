@@ -13,7 +13,7 @@ cluster:
     - {id: n3, peer-address: "host3:7421", client-address: "host3:7420"}
   # join: always              # set this once the cluster runs, so that empty disks never found a second one
 tls:
-  dir: /etc/walnut/tls        # ca.crt, tls.crt and tls.key of this node: see SECURITY.md
+  dir: /etc/walnut/tls        # ca.crt, tls.crt and tls.key of this node: see docs/operate/security.md
   # allow-plaintext: true     # instead of dir, if everyone who reaches the ports may do everything
 # access:
 #   file: /etc/walnut/access.yaml

@@ -39,7 +39,7 @@ public record SecurityConfig(
         if (isNew(values) && exposed && !allowed) {
             throw new ConfigException("node.bind-host is " + host
                     + " and TLS is off, so anyone who reaches a port could read, change or delete any log;"
-                    + " set tls.dir (see SECURITY.md), node.bind-host: 127.0.0.1, or tls.allow-plaintext: true");
+                    + " set tls.dir (see docs/operate/security.md), node.bind-host: 127.0.0.1, or tls.allow-plaintext: true");
         }
         Optional<Path> audit = NodeConfig.get(values, Settings.AUDIT_FILE);
         if (audit.equals(Optional.of(Path.of("auto")))) {

@@ -29,7 +29,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Parses the access file, which SECURITY.md describes. */
+/** Parses the access file, which docs/operate/security.md describes. */
 public final class AccessFile {
     /** An entry, and a field of it. A list of values may also be a single value. */
     private static final Pattern KEY =

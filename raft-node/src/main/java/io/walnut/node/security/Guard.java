@@ -120,7 +120,7 @@ public final class Guard implements AutoCloseable {
         }
         if (security.exposed()) {
             LOG.warn(
-                    "node={}: listens on {} without TLS, so anyone who reaches a port can read, change or delete any log; see SECURITY.md",
+                    "node={}: listens on {} without TLS, so anyone who reaches a port can read, change or delete any log; see docs/operate/security.md",
                     id,
                     config.bindHost());
         }

@@ -76,7 +76,7 @@ final class ConfigChecks {
             return config.security().exposed()
                     ? Finding.ok("tls", "off")
                             .warn(
-                                    "anyone who reaches a port can read, change or delete any log; set tls.dir (see SECURITY.md)")
+                                    "anyone who reaches a port can read, change or delete any log; set tls.dir (see docs/operate/security.md)")
                     : Finding.ok("tls", "off; the node listens only on loopback");
         }
         List<String> warnings = new ArrayList<>();
