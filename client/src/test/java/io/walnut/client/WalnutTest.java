@@ -32,7 +32,7 @@ class WalnutTest {
         cluster.close();
     }
 
-    /** The example of README.md, but for the connection. */
+    /** The example of docs/start/quick-start.md, but for the connection. */
     @Test
     void theExampleOfTheReadmeWorks() {
         List<String> printed = new ArrayList<>();
