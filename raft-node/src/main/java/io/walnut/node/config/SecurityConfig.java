@@ -37,9 +37,10 @@ public record SecurityConfig(
         boolean exposed = tls.isEmpty() && isBeyondLoopback(host);
         boolean allowed = NodeConfig.get(values, Settings.ALLOW_PLAINTEXT);
         if (isNew(values) && exposed && !allowed) {
-            throw new ConfigException("node.bind-host is " + host
-                    + " and TLS is off, so anyone who reaches a port could read, change or delete any log;"
-                    + " set tls.dir (see docs/operate/security.md), node.bind-host: 127.0.0.1, or tls.allow-plaintext: true");
+            throw new ConfigException(
+                    "node.bind-host is " + host
+                            + " and TLS is off, so anyone who reaches a port could read, change or delete any log;"
+                            + " set tls.dir (see docs/operate/security.md), node.bind-host: 127.0.0.1, or tls.allow-plaintext: true");
         }
         Optional<Path> audit = NodeConfig.get(values, Settings.AUDIT_FILE);
         if (audit.equals(Optional.of(Path.of("auto")))) {
