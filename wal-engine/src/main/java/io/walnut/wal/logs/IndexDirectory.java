@@ -79,7 +79,7 @@ final class IndexDirectory implements Closeable {
         if (second != null) {
             throw new UncheckedIOException(new IOException("cannot read the index file " + file.name + " in "
                     + storage.describe() + " (" + problem + "), nor its copy (" + second
-                    + "); see 'Damage in an index file' in docs/STORAGE.md"));
+                    + "); see 'Damage in an index file' in docs/operate/storage.md"));
         }
     }
 

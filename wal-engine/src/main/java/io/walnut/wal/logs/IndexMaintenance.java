@@ -40,7 +40,7 @@ public final class IndexMaintenance implements Closeable {
     /** What to do about a lost file if there is no other replica. */
     public static final String ADVICE =
             "Restore a backup. If the WAL still begins at LSN 0 and has no gaps, the index can"
-                    + " be rebuilt from it instead; see 'Damage in an index file' in docs/STORAGE.md";
+                    + " be rebuilt from it instead; see 'Damage in an index file' in docs/operate/storage.md";
 
     /** Files need version 3 of the state. It counts as needed when the heap has this many times the limit. */
     private static final int UPGRADE_FACTOR = 4;

@@ -81,7 +81,7 @@ class LogStoreIndexDamageTest {
         try (LogStore store = LogStore.open(directory, OPTIONS)) {
             assertThatThrownBy(() -> store.read("a", 0).next())
                     .isInstanceOf(IOException.class)
-                    .hasMessageContaining("docs/STORAGE.md");
+                    .hasMessageContaining("docs/operate/storage.md");
         }
 
         for (Path image : files(".index")) {
