@@ -135,6 +135,7 @@ groups:
         expr: |
           increase(walnut_wal_corrupt_ranges_total[1h]) > 0
           or delta(walnut_wal_repaired_entries[1h]) > 0
+          or delta(walnut_index_repaired_files[1h]) > 0
           or walnut_wal_damaged_places > 0
         labels:
           severity: warning

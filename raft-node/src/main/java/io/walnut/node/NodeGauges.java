@@ -127,6 +127,10 @@ final class NodeGauges {
         metrics.gauge(
                 Metric.WALNUT_INDEX_FILES, () -> group.logs().pages().index().fileCount());
         metrics.gauge(
+                Metric.WALNUT_INDEX_REPAIRED_FILES,
+                () -> group.logs().indexFiles().map(IndexMaintenance::repairs).orElse(0L));
+        metrics.gauge(Metric.WALNUT_STATE_VERSION, () -> group.logs().version());
+        metrics.gauge(
                 Metric.WALNUT_INDEX_SIZE_BYTES,
                 () -> group.logs()
                         .indexFiles()

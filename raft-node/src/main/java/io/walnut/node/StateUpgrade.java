@@ -45,7 +45,7 @@ final class StateUpgrade {
             version = Math.min(version, answering.contains(id) ? heard : Math.min(heard, LogIndex.SETTINGS_VERSION));
         }
         if (logs.stateVersion() < version && upgrade.isDone()) {
-            LOG.info("all nodes support version {} of the state", version);
+            LOG.info("all nodes support version {} of the state; switching to it", version);
             upgrade = logs.upgrade(version);
         }
     }

@@ -108,6 +108,8 @@ public enum Metric {
             GAUGE,
             "Time for which the last snapshot held up applying. Absent until this process has taken one."),
     WALNUT_INDEX_FILES(STORAGE, GAUGE, "Files of the index of batches, without their copies."),
+    WALNUT_INDEX_REPAIRED_FILES(STORAGE, GAUGE, "Index files repaired or rebuilt since the last snapshot was loaded."),
+    WALNUT_STATE_VERSION(STORAGE, GAUGE, "Version of the replicated state that this node has applied."),
     WALNUT_INDEX_SIZE_BYTES(STORAGE, GAUGE, "Size of the index files and their copies."),
     WALNUT_SNAPSHOT_SIZE_BYTES(
             STORAGE,
