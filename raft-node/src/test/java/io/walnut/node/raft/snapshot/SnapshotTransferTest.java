@@ -198,7 +198,7 @@ class SnapshotTransferTest {
 
     @Test
     void aNewerImageIsRefusedAsNewerAndKept() throws Exception {
-        ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file(0))).put(3, (byte) '2');
+        ByteBuffer image = ByteBuffer.wrap(Files.readAllBytes(file(0))).put(3, (byte) '3');
         int end = image.limit() - Integer.BYTES;
         Files.write(
                 file(0),
@@ -213,7 +213,7 @@ class SnapshotTransferTest {
         assertThat(store.isOutdated()).isFalse();
         assertThatThrownBy(new SnapshotStore(directory)::open)
                 .isInstanceOf(UnsupportedVersionException.class)
-                .hasMessageContaining("version 2");
+                .hasMessageContaining("version 3");
         assertThat(file(0)).exists();
     }
 
