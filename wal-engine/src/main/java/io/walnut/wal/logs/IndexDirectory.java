@@ -268,7 +268,22 @@ final class IndexDirectory implements Closeable {
      * @throws UncheckedIOException if a block is damaged in both
      */
     void repair(IndexFile file) throws IOException {
-        List<String> names = List.of(file.name, file.name + COPY_SUFFIX);
+        rewrite(file, List.of(file.name, file.name + COPY_SUFFIX));
+        damaged.remove(file);
+        LOG.info("repaired the index file {} in {}", file.name, storage.describe());
+    }
+
+    boolean hasCopy(IndexFile file) throws IOException {
+        return storage.exists(file.name + COPY_SUFFIX);
+    }
+
+    /** Writes the copy of a file that has come from a snapshot. */
+    void copy(IndexFile file) throws IOException {
+        rewrite(file, List.of(file.name + COPY_SUFFIX));
+    }
+
+    /** Writes the blocks of a file to temporary files, and renames those to {@code names}. */
+    private void rewrite(IndexFile file, List<String> names) throws IOException {
         byte[] block = new byte[BLOCK_BYTES];
         try (Output output =
                 create(names.stream().map(name -> name + TEMPORARY_SUFFIX).toList())) {
@@ -282,27 +297,6 @@ final class IndexDirectory implements Closeable {
             storage.rename(name + TEMPORARY_SUFFIX, name);
             forget(name);
         }
-        storage.syncDirectory();
-        damaged.remove(file);
-        LOG.info("repaired the index file {} in {}", file.name, storage.describe());
-    }
-
-    boolean hasCopy(IndexFile file) throws IOException {
-        return storage.exists(file.name + COPY_SUFFIX);
-    }
-
-    /** Writes the copy of a file that has come from a snapshot. */
-    void copy(IndexFile file) throws IOException {
-        String name = file.name + COPY_SUFFIX;
-        byte[] block = new byte[BLOCK_BYTES];
-        try (Output output = create(List.of(name + TEMPORARY_SUFFIX))) {
-            for (int number = 0; number < file.blocks; number++) {
-                read(file, number, block);
-                output.write(block);
-            }
-            output.finish();
-        }
-        storage.rename(name + TEMPORARY_SUFFIX, name);
         storage.syncDirectory();
     }
 
