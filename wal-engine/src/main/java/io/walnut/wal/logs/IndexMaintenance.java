@@ -484,6 +484,7 @@ public final class IndexMaintenance implements Closeable {
         publish(candidate.list, candidate.endLsn);
         directory.damaged.remove(old);
         lost.remove(old);
+        repaired.incrementAndGet();
         LOG.info("rebuilt the index file {} as {}", old.name, file == null ? "nothing" : file.name);
     }
 
@@ -521,7 +522,7 @@ public final class IndexMaintenance implements Closeable {
         return 2 * index.files().list.stream().mapToLong(IndexFile::bytes).sum();
     }
 
-    /** Returns the number of repairs so far. After each, links to the file that were made earlier lead to the damaged one. */
+    /** Returns the number of repairs and rebuilds so far. After each, links to the file that were made earlier lead to the damaged one. */
     public long repairs() {
         return repaired.get();
     }

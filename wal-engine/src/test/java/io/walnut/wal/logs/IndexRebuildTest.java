@@ -100,7 +100,9 @@ class IndexRebuildTest {
         }
 
         void rebuild(String name, LogIndex source) throws IOException {
+            long repairs = files.repairs();
             rebuild(name, source, page -> page);
+            assertThat(files.repairs()).as("a rebuild counts as a repair").isGreaterThan(repairs);
         }
 
         void assertWhole() throws Exception {
