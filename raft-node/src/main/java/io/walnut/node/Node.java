@@ -2,12 +2,12 @@ package io.walnut.node;
 
 import io.walnut.cli.Build;
 import io.walnut.client.Walnut;
-import io.walnut.node.api.Api;
 import io.walnut.node.config.ConsoleConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
+import io.walnut.node.http.api.Api;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
@@ -18,7 +18,7 @@ import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.RpcServer;
 import io.walnut.node.rpc.admin.AdminServices;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.task.CriticalSection;
 import io.walnut.text.SystemErrors;
@@ -126,7 +126,7 @@ public final class Node implements AutoCloseable {
             // logs.
             Files.createDirectories(directory.raft(), OwnerOnly.directory(directory.raft()));
             NodeMetrics metrics = new NodeMetrics(opened(opened, NodeTracing.start(config)));
-            Guard guard = opened(opened, Guard.start(config, metrics, InstantSource.system()));
+            AccessControl guard = opened(opened, AccessControl.start(config, metrics, InstantSource.system()));
             RaftOptions raft =
                     options(config, directory.raft()).withGuard(guard).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();

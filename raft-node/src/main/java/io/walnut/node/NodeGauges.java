@@ -5,7 +5,7 @@ import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.NodeMetrics.Sample;
-import io.walnut.node.raft.GroupFigures;
+import io.walnut.node.raft.GroupMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftStatus;
 import io.walnut.node.raft.health.Alarm;
@@ -24,7 +24,7 @@ final class NodeGauges {
     private NodeGauges() {}
 
     static void register(NodeMetrics metrics, RaftGroupNode group, GroupLogs logs, Supplier<Health> health) {
-        GroupFigures figures = new GroupFigures(group);
+        GroupMetrics figures = new GroupMetrics(group);
         metrics.gauge(Metric.WALNUT_READY, () -> health.get().ready() ? 1 : 0);
         metrics.gauge(
                 Metric.WALNUT_PAUSED_SECONDS, () -> group.alarms().pauses().millis() / 1e3);
@@ -50,7 +50,7 @@ final class NodeGauges {
                 .toList();
     }
 
-    private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {
+    private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupMetrics figures) {
         metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> group.leader().isPresent() ? 1 : 0);
         metrics.gauge(Metric.WALNUT_IS_LEADER, () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
         metrics.gauge(Metric.WALNUT_RAFT_TERM, () -> group.status().term());
@@ -62,7 +62,7 @@ final class NodeGauges {
         });
     }
 
-    private static void members(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {
+    private static void members(NodeMetrics metrics, RaftGroupNode group, GroupMetrics figures) {
         metrics.series(
                 Metric.WALNUT_MEMBER_INFO,
                 () -> List.of(Sample.of(1, group.status().nodeId())));
@@ -106,7 +106,7 @@ final class NodeGauges {
         });
     }
 
-    private static void storage(NodeMetrics metrics, RaftGroupNode group, GroupFigures figures) {
+    private static void storage(NodeMetrics metrics, RaftGroupNode group, GroupMetrics figures) {
         metrics.series(
                 Metric.WALNUT_DISK_SIZE_BYTES,
                 () -> figures.diskBytes().stream().map(Sample::of).toList());

@@ -5,7 +5,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.TracingConfig;
 import io.walnut.node.metrics.Tracing;
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.node.raft.transport.TraceNote;
+import io.walnut.node.raft.transport.TraceFields;
 import java.util.stream.Stream;
 
 /** Connects tracing to the configuration and to the peer port. */
@@ -24,7 +24,7 @@ final class NodeTracing {
     static RaftOptions asFollower(RaftOptions options, Tracing tracing) {
         return tracing.isOn()
                 ? options.withPeerCalls(
-                        Stream.concat(Stream.of(TraceNote.receiver(tracing)), options.peerCalls().stream())
+                        Stream.concat(Stream.of(TraceFields.receiver(tracing)), options.peerCalls().stream())
                                 .toList())
                 : options;
     }

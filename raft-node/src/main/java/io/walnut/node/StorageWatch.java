@@ -3,7 +3,7 @@ package io.walnut.node;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.Member;
-import io.walnut.node.raft.transport.FollowerNote;
+import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.rpc.GroupLogs;
 import io.walnut.node.rpc.HeapGuard;
 import io.walnut.node.task.PeriodicTask;
@@ -73,7 +73,7 @@ final class StorageWatch implements AutoCloseable {
             refuse("");
             return;
         }
-        Map<String, FollowerNote> followers = group.followers();
+        Map<String, FollowerFields> followers = group.followers();
         followers.forEach((id, note) -> upgrade.heard(id, note.stateVersion()));
         upgrade.decide(
                 group.members().stream()

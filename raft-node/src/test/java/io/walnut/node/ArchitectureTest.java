@@ -52,7 +52,7 @@ class ArchitectureTest {
     static final ArchRule onlyPortsTouchNetty = noClasses()
             .that()
             .resideOutsideOfPackages(
-                    "io.walnut.node.door",
+                    "io.walnut.node.net",
                     "io.walnut.node.http",
                     "io.walnut.node.rpc",
                     "io.walnut.node.raft.entry",
@@ -78,7 +78,7 @@ class ArchitectureTest {
     }
 
     @ArchTest
-    static final ArchRule theWireKnowsOnlyTheDoorAndEntries = classes()
+    static final ArchRule theWireKnowsOnlyConnectionsAndEntries = classes()
             .that()
             .resideInAPackage("io.walnut.node.raft.transport.wire")
             .should()
@@ -86,7 +86,7 @@ class ArchitectureTest {
             .resideInAnyPackage(
                     "io.walnut.node.raft.transport.wire",
                     "io.walnut.node.raft.entry",
-                    "io.walnut.node.door",
+                    "io.walnut.node.net",
                     "io.walnut.node.security",
                     "io.grpc.netty.shaded.io.netty..",
                     "org..",

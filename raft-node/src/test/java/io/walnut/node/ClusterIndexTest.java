@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.LogSettings;
 import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;

@@ -8,7 +8,7 @@ import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.node.MemberDirectories.Stage;
 import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.WalRaftLog;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

@@ -3,8 +3,8 @@ package io.walnut.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.GroupDirectories;
-import io.walnut.node.raft.log.EntryBytes;
-import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;

@@ -11,7 +11,7 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.WalnutException;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.Rot.Spot;
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.protocol.admin.v1.DamagedPlace;
 import io.walnut.wal.tool.WalLook;
 import java.io.IOException;

@@ -217,7 +217,7 @@ final class PlantedBugs {
     /** Of the Raft member: found by its own tests. */
     private static List<PlantedBug> node() {
         Suite deposed = suite("raft-node", "io.walnut.node.raft.DeposedLeaderTest");
-        Suite raftLog = suite("raft-node", "io.walnut.node.raft.log.WalRaftLogTest");
+        Suite raftLog = suite("raft-node", "io.walnut.node.raft.storage.WalRaftLogTest");
         return List.of(
                 bug(
                         "votes-without-checksum",
@@ -232,7 +232,10 @@ final class PlantedBugs {
                         FaultClass.DISK_LOST,
                         suite("raft-node", "io.walnut.node.raft.ForgetfulDiskTest")),
                 bug("majority-not-checked", FaultClass.MEMBERSHIP, suite("raft-node", "io.walnut.node.MembershipTest")),
-                bug("repair-takes-any-copy", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.repair.OfferTest")),
+                bug(
+                        "repair-takes-any-copy",
+                        BIT_ROT_LOG,
+                        suite("raft-node", "io.walnut.node.raft.repair.RepairResponseTest")),
                 bug("damaged-member-votes", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.DamagedTailTest")),
                 bug("cleaner-drops-live-entries", suite("raft-node", "io.walnut.node.CleanerTest")),
                 bug("hung-leader-stays", FaultClass.HUNG_DISK, suite("raft-node", "io.walnut.node.raft.SickDiskTest")),

@@ -2,9 +2,9 @@ package io.walnut.node.backup;
 
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RestoredMember;
-import io.walnut.node.raft.log.EntryBytes;
-import io.walnut.node.raft.log.EntryTag;
 import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.BatchTooLargeException;
 import io.walnut.wal.UnsupportedVersionException;

@@ -2,15 +2,15 @@ package io.walnut.node.http;
 
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
-import io.walnut.node.api.Request;
-import io.walnut.node.door.Visitor;
+import io.walnut.node.http.api.Request;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.security.RefusedException;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** A request of Netty, as the API sees it. */
-record ApiRequest(HttpRequest request, String target, Visitor visitor, Channel channel) implements Request {
+record ApiRequest(HttpRequest request, String target, GatedConnection visitor, Channel channel) implements Request {
     @Override
     public String method() {
         return request.method().name();
@@ -22,12 +22,12 @@ record ApiRequest(HttpRequest request, String target, Visitor visitor, Channel c
     }
 
     @Override
-    public Caller caller() throws RefusedException {
+    public Caller caller() throws AccessRefusedException {
         return visitor.identify(header("Authorization"));
     }
 
     @Override
-    public String refused(String call, RefusedException reason) {
+    public String refused(String call, AccessRefusedException reason) {
         return visitor.refused(call, reason);
     }
 

@@ -22,15 +22,15 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpServerCodec;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
 import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
-import io.walnut.node.api.Api;
-import io.walnut.node.door.Door;
-import io.walnut.node.door.PortThreads;
-import io.walnut.node.door.Visitor;
+import io.walnut.node.http.api.Api;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.net.PortThreads;
+import io.walnut.node.security.AccessControl;
+import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.security.Guard;
-import io.walnut.node.security.RefusedException;
-import io.walnut.node.security.Right;
+import io.walnut.node.security.Permission;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The HTTP port of a node, which serves health probes, metrics, the console and its API. A connection carries one request,
- * which runs in a virtual thread, and stays within the {@link Door}'s limits for strangers.
+ * which runs in a virtual thread, and stays within the {@link ConnectionGate}'s limits for strangers.
  */
 public final class HttpPort implements AutoCloseable {
     private static final int MAX_HEADER_BYTES = 16 << 10;
@@ -65,7 +65,7 @@ public final class HttpPort implements AutoCloseable {
             "cache-control",
             "no-store");
 
-    private final Door door;
+    private final ConnectionGate door;
     private final @Nullable Api api;
     private final Supplier<Health> health;
     private final PrometheusScrapeHandler metrics;
@@ -75,7 +75,7 @@ public final class HttpPort implements AutoCloseable {
     /** Opens a port without the console. */
     public HttpPort(
             InetSocketAddress address,
-            Guard guard,
+            AccessControl guard,
             Supplier<Health> health,
             NodeMetrics metrics,
             Map<String, String> build)
@@ -91,14 +91,14 @@ public final class HttpPort implements AutoCloseable {
      */
     public HttpPort(
             InetSocketAddress address,
-            Guard guard,
+            AccessControl guard,
             Supplier<Health> health,
             NodeMetrics metrics,
             Map<String, String> build,
             @Nullable Api api)
             throws IOException {
         this.api = api;
-        this.door = new Door(guard, "HTTP", "http/1.1", 0);
+        this.door = new ConnectionGate(guard, "HTTP", "http/1.1", 0);
         this.health = health;
         this.metrics = Scrape.handler(metrics, build);
         this.threads = new PortThreads("http", 1);
@@ -128,10 +128,10 @@ public final class HttpPort implements AutoCloseable {
     }
 
     private final class Exchange extends SimpleChannelInboundHandler<HttpObject> {
-        private final Visitor visitor;
+        private final GatedConnection visitor;
         private boolean asked;
 
-        Exchange(Visitor visitor) {
+        Exchange(GatedConnection visitor) {
             this.visitor = visitor;
         }
 
@@ -164,7 +164,7 @@ public final class HttpPort implements AutoCloseable {
         }
     }
 
-    private FullHttpResponse answer(Visitor visitor, HttpRequest request, Channel channel) {
+    private FullHttpResponse answer(GatedConnection visitor, HttpRequest request, Channel channel) {
         if (!request.decoderResult().isSuccess() || request.protocolVersion().majorVersion() != 1) {
             return text(
                     HttpResponseStatus.BAD_REQUEST,
@@ -192,12 +192,12 @@ public final class HttpPort implements AutoCloseable {
             if (!path.startsWith("/metrics")) {
                 return file(path);
             }
-            caller.require(Right.METRICS, "");
+            caller.require(Permission.METRICS, "");
             Scrape scrape =
                     new Scrape(request, new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK));
             metrics.handleRequest(scrape);
             return scrape.response();
-        } catch (RefusedException e) {
+        } catch (AccessRefusedException e) {
             if (e.isTemporary()) {
                 return text(HttpResponseStatus.SERVICE_UNAVAILABLE, visitor.refused("an HTTP request", e));
             }

@@ -4,10 +4,10 @@ import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.health.AlarmBoard;
 import io.walnut.node.raft.health.AlarmRules;
 import io.walnut.node.raft.health.AlarmRules.Reading;
-import io.walnut.node.raft.health.Pauses;
+import io.walnut.node.raft.health.HealthReport;
+import io.walnut.node.raft.health.PauseDetector;
 import io.walnut.node.raft.health.SyncTimes;
-import io.walnut.node.raft.health.Vitals;
-import io.walnut.node.raft.transport.FollowerNote;
+import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.wal.WalObserver;
@@ -35,7 +35,7 @@ public final class AlarmWatch {
 
     private final String nodeId;
     private final AlarmBoard board;
-    private final Pauses pauses;
+    private final PauseDetector pauses;
     final SyncTimes syncs;
     /** The members to which the alarms are on their way. */
     private final Set<String> sending = ConcurrentHashMap.newKeySet();
@@ -55,7 +55,7 @@ public final class AlarmWatch {
     AlarmWatch(String nodeId, WalObserver observer) {
         this.nodeId = nodeId;
         this.board = new AlarmBoard(nodeId);
-        this.pauses = new Pauses(nodeId);
+        this.pauses = new PauseDetector(nodeId);
         this.syncs = new SyncTimes(observer, System::nanoTime);
     }
 
@@ -63,7 +63,7 @@ public final class AlarmWatch {
         return board;
     }
 
-    public Pauses pauses() {
+    public PauseDetector pauses() {
         return pauses;
     }
 
@@ -78,9 +78,9 @@ public final class AlarmWatch {
         return heapLimitBytes;
     }
 
-    Vitals vitals() {
+    HealthReport vitals() {
         RaftGroupNode self = member;
-        return new Vitals(
+        return new HealthReport(
                 self == null ? 0 : troubles(self),
                 syncs.micros(),
                 syncs.areSlow(),
@@ -133,10 +133,10 @@ public final class AlarmWatch {
 
     private void lead(RaftGroupNode self, long nowNanos) {
         long committed = self.division().getRaftLog().getLastCommittedIndex();
-        Vitals vitals = vitals();
+        HealthReport vitals = vitals();
         Reading own =
                 new Reading(nodeId, true, true, committed, vitals.heardBetween(vitals.clockMs(), vitals.clockMs()));
-        List<Reading> followers = FollowerNote.readings(self.division());
+        List<Reading> followers = FollowerFields.readings(self.division());
         List<Reading> all = new ArrayList<>(followers);
         all.add(own);
         if (!self.isReadyLeader()) {
@@ -158,7 +158,7 @@ public final class AlarmWatch {
         }
         board.update(causes, System.currentTimeMillis());
         for (Reading follower : followers) {
-            Vitals heard = follower.vitals();
+            HealthReport heard = follower.vitals();
             if (!follower.answers() || (heard != null && heard.alarmsHash() != board.hash())) {
                 send(self, follower.node());
             }

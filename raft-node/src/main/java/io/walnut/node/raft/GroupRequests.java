@@ -117,7 +117,7 @@ final class GroupRequests {
         }
         String leader = cause instanceof NotLeaderException notLeader && notLeader.getSuggestedLeader() != null
                 ? notLeader.getSuggestedLeader().getId().toString()
-                : Standing.leaderId(division.getInfo());
+                : TermAndRole.leaderId(division.getInfo());
         return new SubmitException.NotLeader(message, options.nodeId().equals(leader) ? null : leader, cause);
     }
 }

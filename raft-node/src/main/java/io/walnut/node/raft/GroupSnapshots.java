@@ -1,11 +1,11 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.health.DiskRoom;
-import io.walnut.node.raft.log.Damage;
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -24,13 +24,13 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     private final RaftServer.Division division;
     private final WalnutStateMachine stateMachine;
-    private final DiskRoom room;
+    private final FreeSpaceMonitor room;
     private final SnapshotStore store;
 
     /** Index up to which {@link #makeRoom} last purged the log, or -1. */
     private volatile long madeRoomUpTo = -1;
 
-    GroupSnapshots(RaftServer.Division division, WalnutStateMachine stateMachine, DiskRoom room) {
+    GroupSnapshots(RaftServer.Division division, WalnutStateMachine stateMachine, FreeSpaceMonitor room) {
 
         this.division = division;
         this.stateMachine = stateMachine;

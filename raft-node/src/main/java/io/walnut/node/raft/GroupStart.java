@@ -2,15 +2,15 @@ package io.walnut.node.raft;
 
 import com.google.common.base.Throwables;
 import io.walnut.node.raft.clean.MemberStore;
-import io.walnut.node.raft.health.DiskRoom;
+import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.health.Watchdog;
-import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
-import io.walnut.node.raft.transport.FollowerNote;
+import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.OtherClusters;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.WalnutRpc;
@@ -77,7 +77,7 @@ final class GroupStart {
                 votes,
                 watchdog::fail);
         stateMachine.checkDirectoryWith(members);
-        DiskRoom room = new DiskRoom(
+        FreeSpaceMonitor room = new FreeSpaceMonitor(
                 options.nodeId(),
                 Files.createDirectories(options.directory()),
                 options.wal().segmentBytes(),
@@ -132,12 +132,13 @@ final class GroupStart {
             every(timer, SECOND, "check that the member is alive", node::checkAlive);
             every(
                     timer,
-                    AccessSurvey.EVERY,
+                    AccessFilePoll.EVERY,
                     "compare the access files",
-                    () -> AccessSurvey.ask(division, options.guard()));
+                    () -> AccessFilePoll.ask(division, options.guard()));
             every(timer, SECOND, "measure the WAL", stateMachine::measureWal);
 
-            lessOftenWhenIdle(timer, DiskRoom.LOOK_EVERY, node.watch(), "check the free disk space", room::look);
+            lessOftenWhenIdle(
+                    timer, FreeSpaceMonitor.LOOK_EVERY, node.watch(), "check the free disk space", room::look);
             lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), "check the members and alarms", () -> {
                 node.watch().look();
                 alarms.look(node);
@@ -160,18 +161,18 @@ final class GroupStart {
             WalnutStateMachine stateMachine,
             AlarmWatch alarms,
             EmptyVoters votes,
-            DiskRoom room,
+            FreeSpaceMonitor room,
             Membership members) {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
         interceptors.addAll(members.interceptors(options.guard()));
-        interceptors.add(AccessSurvey.answers(options.guard()));
+        interceptors.add(AccessFilePoll.answers(options.guard()));
         interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
         SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
         interceptors.addAll(stateMachine.keeper.peerCalls());
         interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
-        interceptors.add(FollowerNote.from(() -> new FollowerNote(
+        interceptors.add(FollowerFields.from(() -> new FollowerFields(
                 room.problem().isPresent(), LogIndex.VERSION, alarms.heapLimitBytes(), alarms.vitals())));
         interceptors.add(alarms.receiver());
         int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();

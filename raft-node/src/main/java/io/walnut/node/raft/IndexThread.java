@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.door.Warnings;
+import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.logs.IndexMaintenance;
@@ -18,7 +18,7 @@ final class IndexThread implements AutoCloseable {
     private final LogsState state;
     private final SnapshotStore snapshots;
     private final LongSupplier freeBytes;
-    private final Warnings warnings = new Warnings(IndexThread.class);
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(IndexThread.class);
     private final Thread thread;
     private volatile boolean closed;
 

@@ -32,7 +32,7 @@ final class Leadership {
 
     /** {@link RaftGroupNode#transferLeadership(Duration, Predicate)}. */
     void transfer(Duration timeout, Predicate<String> eligible) {
-        Optional<String> target = Standing.matchIndexes(division.getInfo()).entrySet().stream()
+        Optional<String> target = TermAndRole.matchIndexes(division.getInfo()).entrySet().stream()
                 .filter(member -> eligible.test(member.getKey()))
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey);

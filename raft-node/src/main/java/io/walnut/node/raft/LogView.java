@@ -1,7 +1,7 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.logs.Pages;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogDetails;
@@ -61,13 +61,13 @@ public final class LogView {
     }
 
     /** Returns a reader of the records of logs. */
-    public Pages pages() {
-        return new Pages(state::index, stateMachine::readCommand);
+    public PageReader pages() {
+        return new PageReader(state::index, stateMachine::readCommand);
     }
 
     /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
-    public Pages pages(Consumer<Runnable> release) {
-        return new Pages(state::index, lsn -> stateMachine.readCommand(lsn, release));
+    public PageReader pages(Consumer<Runnable> release) {
+        return new PageReader(state::index, lsn -> stateMachine.readCommand(lsn, release));
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */

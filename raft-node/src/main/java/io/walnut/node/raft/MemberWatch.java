@@ -1,8 +1,8 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.health.DiskPace;
 import io.walnut.node.raft.health.LeaderContact;
 import io.walnut.node.raft.health.LeadershipLog;
+import io.walnut.node.raft.health.SlowDiskDetector;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -32,7 +32,7 @@ public final class MemberWatch {
     private final Supplier<RaftStatus> member;
     private final Handover handover;
     private final LeadershipLog leadership;
-    private final DiskPace disk;
+    private final SlowDiskDetector disk;
     private final LeaderContact contact;
 
     private boolean slowBefore;
@@ -51,7 +51,7 @@ public final class MemberWatch {
         this.member = member;
         this.handover = handover;
         this.leadership = new LeadershipLog(nodeId, electionTimeout, now);
-        this.disk = new DiskPace(nodeId, now);
+        this.disk = new SlowDiskDetector(nodeId, now);
         this.contact = new LeaderContact(electionTimeout, now);
         this.handedOverNanos = now - BETWEEN_HANDOVERS.toNanos();
     }

@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;

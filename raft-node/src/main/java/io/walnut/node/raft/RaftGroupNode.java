@@ -2,20 +2,20 @@ package io.walnut.node.raft;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.health.ClusterClock;
-import io.walnut.node.raft.health.DiskRoom;
+import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
-import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
-import io.walnut.node.raft.repair.StorageKeeper;
+import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.SubmitException;
-import io.walnut.node.raft.transport.FollowerNote;
+import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -60,7 +60,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final SnapshotTimer snapshotTimer;
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
-    private final DiskRoom room;
+    private final FreeSpaceMonitor room;
     private final Membership membership;
     private final MemberWatch watch;
     private final AlarmWatch alarms;
@@ -82,7 +82,7 @@ public final class RaftGroupNode implements AutoCloseable {
             ScheduledExecutorService timer,
             AlarmWatch alarms,
             Watchdog watchdog,
-            DiskRoom room,
+            FreeSpaceMonitor room,
             Membership membership) {
         this.options = options;
         this.server = server;
@@ -189,7 +189,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final class ClockSource implements ClusterClock.Source {
         @Override
         public ClusterClock.@Nullable Survey survey() {
-            return FollowerNote.clocks(division);
+            return FollowerFields.clocks(division);
         }
 
         @Override
@@ -239,19 +239,19 @@ public final class RaftGroupNode implements AutoCloseable {
         RaftLog log = division.getRaftLog();
         boolean open = log.isOpened() && info.isAlive() && !watchdog.hasFailed();
         TermIndex last = open ? log.getLastEntryTermIndex() : null;
-        Standing standing = Standing.of(info);
+        TermAndRole standing = TermAndRole.of(info);
         return new RaftStatus(
                 options.nodeId(),
                 open ? standing.role() : RaftStatus.Role.CLOSED,
                 standing.term(),
-                Standing.leaderId(info),
+                TermAndRole.leaderId(info),
                 open ? log.getStartIndex() : RaftLog.INVALID_LOG_INDEX,
                 last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex(),
                 open ? log.getFlushIndex() : RaftLog.INVALID_LOG_INDEX,
                 log.getLastCommittedIndex(),
                 applied.index(),
                 latestSnapshot(),
-                Standing.matchIndexes(info),
+                TermAndRole.matchIndexes(info),
                 commitIndexes(),
                 troubles(info),
                 open);
@@ -293,7 +293,7 @@ public final class RaftGroupNode implements AutoCloseable {
 
     /** Peer id of the leader that this member knows. Cheap. */
     public Optional<String> leader() {
-        return Optional.ofNullable(Standing.leaderId(division.getInfo()));
+        return Optional.ofNullable(TermAndRole.leaderId(division.getInfo()));
     }
 
     /** Why there is no space for further records on this member's disk, and what to do; empty if there is. */
@@ -305,9 +305,9 @@ public final class RaftGroupNode implements AutoCloseable {
         return alarms;
     }
 
-    /** See {@link FollowerNote#heardBy}. Empty unless this member leads. */
-    public Map<String, FollowerNote> followers() {
-        return FollowerNote.heardBy(division);
+    /** See {@link FollowerFields#heardBy}. Empty unless this member leads. */
+    public Map<String, FollowerFields> followers() {
+        return FollowerFields.heardBy(division);
     }
 
     /** The size of the WAL about a second ago; empty right after the start. */
@@ -348,7 +348,7 @@ public final class RaftGroupNode implements AutoCloseable {
         return storage().lostRanges();
     }
 
-    public StorageKeeper storage() {
+    public StorageMaintenance storage() {
         return stateMachine.keeper;
     }
 

@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.log.CatchingUp;
+import io.walnut.node.raft.storage.FollowerRetention;
 import io.walnut.node.raft.transport.NoPeersRpc;
 import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.vote.GroupKind;
@@ -100,7 +100,7 @@ public final class RaftKeys {
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(keys, true);
         // A member that was away for a short time is sent entries instead. Keeping them is free, because the WAL keeps
         // live records anyway.
-        RaftServerConfigKeys.Log.setPurgePreservationLogNum(keys, CatchingUp.PRESERVED_ENTRIES);
+        RaftServerConfigKeys.Log.setPurgePreservationLogNum(keys, FollowerRetention.PRESERVED_ENTRIES);
         RaftServerConfigKeys.Log.setPurgeGap(keys, 1024);
     }
 

@@ -3,7 +3,7 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import io.walnut.wal.WalObserver;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.logs.IndexMaintenance;
@@ -50,7 +50,7 @@ public record RaftOptions(
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
         int listenPort,
-        Guard guard,
+        AccessControl guard,
         Seeds seeds) {
 
     private static final int KIB = 1024;
@@ -142,7 +142,7 @@ public record RaftOptions(
                 WalObserver.NONE,
                 List.of(),
                 0,
-                Guard.plaintext(nodeId),
+                AccessControl.plaintext(nodeId),
                 Seeds.NONE);
     }
 
@@ -197,7 +197,7 @@ public record RaftOptions(
         return with(draft -> draft.listenPort = port);
     }
 
-    public RaftOptions withGuard(Guard newGuard) {
+    public RaftOptions withGuard(AccessControl newGuard) {
         return with(draft -> draft.guard = newGuard);
     }
 
@@ -239,7 +239,7 @@ public record RaftOptions(
         private WalObserver walObserver;
         private List<PeerCall.Interceptor> peerCalls;
         private int listenPort;
-        private Guard guard;
+        private AccessControl guard;
         private Seeds seeds;
 
         Draft(RaftOptions from) {

@@ -1,10 +1,10 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.log.EntryBytes;
-import io.walnut.node.raft.log.EntryTag;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;

@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalStats;

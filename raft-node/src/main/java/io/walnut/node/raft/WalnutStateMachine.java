@@ -1,22 +1,22 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.logs.AcceptedLossException;
 import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.raft.health.WalSize;
-import io.walnut.node.raft.log.Damage;
-import io.walnut.node.raft.log.EntryBytes;
-import io.walnut.node.raft.log.TermHistory;
-import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.repair.DamagedStart;
-import io.walnut.node.raft.repair.StorageKeeper;
+import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.Submission;
-import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.TermHistory;
+import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.VoteStore;
+import io.walnut.node.read.AcceptedLossException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
 import java.io.IOException;
@@ -77,9 +77,9 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
 
     private final SnapshotStore snapshots;
     private final Damage damage;
-    final StorageKeeper keeper;
+    final StorageMaintenance keeper;
     final TermHistory terms;
-    private final PromiseKeeper promises;
+    private final LostEntryDetector promises;
     private volatile LongConsumer onChange = _ -> {};
     private volatile @Nullable Wal wal;
     private volatile @Nullable Membership membership;
@@ -102,8 +102,8 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         this.applied = applied;
         this.onLogFailed = onLogFailed;
         this.damage = new Damage(groupDirectory.resolve("wal").toString());
-        this.promises = new PromiseKeeper(groupDirectory);
-        this.keeper = new StorageKeeper(damage);
+        this.promises = new LostEntryDetector(groupDirectory);
+        this.keeper = new StorageMaintenance(damage);
         this.terms = new TermHistory(groupDirectory);
         promises.abstainWhile(keeper::whyAbstain);
         promises.standOnlyIf(keeper::mayLead);
@@ -351,7 +351,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     }
 
     /** Returns the record of what this member has acknowledged to the others. */
-    PromiseKeeper promises() {
+    LostEntryDetector promises() {
         return promises;
     }
 

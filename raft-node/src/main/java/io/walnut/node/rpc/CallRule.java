@@ -3,7 +3,7 @@ package io.walnut.node.rpc;
 import io.grpc.MethodDescriptor;
 import io.grpc.health.v1.HealthGrpc;
 import io.grpc.reflection.v1.ServerReflectionGrpc;
-import io.walnut.node.security.Right;
+import io.walnut.node.security.Permission;
 import io.walnut.protocol.v1.AlterLogRequest;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
@@ -31,34 +31,34 @@ import java.util.stream.Stream;
 /**
  * The rights that one gRPC call needs. A server with a call that has no rule does not start.
  *
- * @param open whether the call needs no credentials; all others need at least {@link Right#STATUS}
+ * @param open whether the call needs no credentials; all others need at least {@link Permission#STATUS}
  * @param needs the further rights for a request
  * @param audited whether a request goes into the audit log; never one with records
  */
 record CallRule<Q>(MethodDescriptor<Q, ?> method, boolean open, Function<Q, List<Need>> needs, Predicate<Q> audited) {
-    record Need(Right right, String log) {}
+    record Need(Permission right, String log) {}
 
     private static final Map<String, CallRule<?>> ALL = Stream.<CallRule<?>>of(
-                    change(LogServiceGrpc.getCreateLogMethod(), Right.CREATE, LogService::nameOf),
-                    change(LogServiceGrpc.getAlterLogMethod(), Right.ALTER, AlterLogRequest::getName),
-                    change(LogServiceGrpc.getSealLogMethod(), Right.ALTER, SealLogRequest::getName),
-                    change(LogServiceGrpc.getCompactLogMethod(), Right.ALTER, CompactLogRequest::getName),
-                    change(LogServiceGrpc.getTrimLogMethod(), Right.TRIM, TrimLogRequest::getName),
-                    change(LogServiceGrpc.getDeleteLogMethod(), Right.DELETE, DeleteLogRequest::getName),
-                    change(LogServiceGrpc.getFenceLogMethod(), Right.APPEND, FenceLogRequest::getName),
-                    onLog(LogServiceGrpc.getAppendMethod(), Right.APPEND, Appends::logOf),
-                    onLog(LogServiceGrpc.getAppendStreamMethod(), Right.APPEND, Appends::logOf),
+                    change(LogServiceGrpc.getCreateLogMethod(), Permission.CREATE, LogService::nameOf),
+                    change(LogServiceGrpc.getAlterLogMethod(), Permission.ALTER, AlterLogRequest::getName),
+                    change(LogServiceGrpc.getSealLogMethod(), Permission.ALTER, SealLogRequest::getName),
+                    change(LogServiceGrpc.getCompactLogMethod(), Permission.ALTER, CompactLogRequest::getName),
+                    change(LogServiceGrpc.getTrimLogMethod(), Permission.TRIM, TrimLogRequest::getName),
+                    change(LogServiceGrpc.getDeleteLogMethod(), Permission.DELETE, DeleteLogRequest::getName),
+                    change(LogServiceGrpc.getFenceLogMethod(), Permission.APPEND, FenceLogRequest::getName),
+                    onLog(LogServiceGrpc.getAppendMethod(), Permission.APPEND, Appends::logOf),
+                    onLog(LogServiceGrpc.getAppendStreamMethod(), Permission.APPEND, Appends::logOf),
                     new CallRule<>(LogServiceGrpc.getAppendAllMethod(), false, CallRule::needsOfAll, _ -> false),
-                    onLog(LogServiceGrpc.getOpenProducerMethod(), Right.APPEND, OpenProducerRequest::getLog)
+                    onLog(LogServiceGrpc.getOpenProducerMethod(), Permission.APPEND, OpenProducerRequest::getLog)
                             .auditedIf(OpenProducerRequest::getRemove),
-                    onLog(LogServiceGrpc.getCommitCursorMethod(), Right.CONSUME, CommitCursorRequest::getLog)
+                    onLog(LogServiceGrpc.getCommitCursorMethod(), Permission.CONSUME, CommitCursorRequest::getLog)
                             .auditedIf(CommitCursorRequest::getRemove),
-                    onLog(LogServiceGrpc.getResolveProducerMethod(), Right.APPEND, ResolveProducerRequest::getLog),
-                    onLog(LogServiceGrpc.getLeaseCursorMethod(), Right.CONSUME, LeaseCursorRequest::getLog),
-                    onLog(LogServiceGrpc.getFindOffsetMethod(), Right.READ, FindOffsetRequest::getLog),
-                    onLog(LogServiceGrpc.getReadMethod(), Right.READ, ReadRequest::getLog),
-                    onLog(LogServiceGrpc.getTailMethod(), Right.READ, TailRequest::getLog),
-                    onLog(LogServiceGrpc.getDescribeLogMethod(), Right.DESCRIBE, DescribeLogRequest::getName),
+                    onLog(LogServiceGrpc.getResolveProducerMethod(), Permission.APPEND, ResolveProducerRequest::getLog),
+                    onLog(LogServiceGrpc.getLeaseCursorMethod(), Permission.CONSUME, LeaseCursorRequest::getLog),
+                    onLog(LogServiceGrpc.getFindOffsetMethod(), Permission.READ, FindOffsetRequest::getLog),
+                    onLog(LogServiceGrpc.getReadMethod(), Permission.READ, ReadRequest::getLog),
+                    onLog(LogServiceGrpc.getTailMethod(), Permission.READ, TailRequest::getLog),
+                    onLog(LogServiceGrpc.getDescribeLogMethod(), Permission.DESCRIBE, DescribeLogRequest::getName),
                     onNode(LogServiceGrpc.getListLogsMethod(), false), // lists only what the caller may describe
                     onNode(ClusterServiceGrpc.getStatusMethod(), false),
                     onNode(ServerReflectionGrpc.getServerReflectionInfoMethod(), false),
@@ -69,7 +69,7 @@ record CallRule<Q>(MethodDescriptor<Q, ?> method, boolean open, Function<Q, List
     @SuppressWarnings("unchecked") // the name of a method determines its types
     static <Q> CallRule<Q> of(MethodDescriptor<Q, ?> method) {
         if (method.getFullMethodName().startsWith("walnut.admin.")) {
-            return onLog(method, Right.ADMIN, _ -> "").auditedIf(_ -> !method.isSafe());
+            return onLog(method, Permission.ADMIN, _ -> "").auditedIf(_ -> !method.isSafe());
         }
         CallRule<?> rule = ALL.get(method.getFullMethodName());
         if (rule == null) {
@@ -83,11 +83,11 @@ record CallRule<Q>(MethodDescriptor<Q, ?> method, boolean open, Function<Q, List
         return new CallRule<>(method, open, _ -> List.of(), _ -> false);
     }
 
-    private static <Q> CallRule<Q> onLog(MethodDescriptor<Q, ?> method, Right right, Function<Q, String> log) {
+    private static <Q> CallRule<Q> onLog(MethodDescriptor<Q, ?> method, Permission right, Function<Q, String> log) {
         return new CallRule<>(method, false, request -> List.of(new Need(right, log.apply(request))), _ -> false);
     }
 
-    private static <Q> CallRule<Q> change(MethodDescriptor<Q, ?> method, Right right, Function<Q, String> log) {
+    private static <Q> CallRule<Q> change(MethodDescriptor<Q, ?> method, Permission right, Function<Q, String> log) {
         return onLog(method, right, log).auditedIf(_ -> true);
     }
 
@@ -97,8 +97,9 @@ record CallRule<Q>(MethodDescriptor<Q, ?> method, boolean open, Function<Q, List
 
     private static List<Need> needsOfAll(AppendAllRequest request) {
         return Stream.concat(
-                        request.getAppendsList().stream().map(append -> new Need(Right.APPEND, Appends.logOf(append))),
-                        request.getMovesList().stream().map(move -> new Need(Right.CONSUME, move.getLog())))
+                        request.getAppendsList().stream()
+                                .map(append -> new Need(Permission.APPEND, Appends.logOf(append))),
+                        request.getMovesList().stream().map(move -> new Need(Permission.CONSUME, move.getLog())))
                 .toList();
     }
 }

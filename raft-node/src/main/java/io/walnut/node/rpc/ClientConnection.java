@@ -11,8 +11,8 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Exception;
-import io.walnut.node.door.Visitor;
-import io.walnut.node.security.RefusedException;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.security.AccessRefusedException;
 import io.walnut.protocol.v1.ErrorCode;
 import java.util.Objects;
 import java.util.Set;
@@ -38,7 +38,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
     private static final int WEIGH_EVERY_BYTES_PER_CALL = 1 << 10;
 
-    final Visitor visitor;
+    final GatedConnection visitor;
     private final Channel channel;
     private final ClientPort port;
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
@@ -51,7 +51,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     /** Owned by the channel's thread. */
     private boolean weighsLater;
 
-    ClientConnection(Visitor visitor, Channel channel, ClientPort port) {
+    ClientConnection(GatedConnection visitor, Channel channel, ClientPort port) {
         this.visitor = visitor;
         this.channel = channel;
         this.port = port;
@@ -73,8 +73,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
             throw RequestException.of(
                     ErrorCode.ERROR_CODE_OVERLOADED,
                     visitor.refused(
-                            GuardedCall.nameOf(call),
-                            new RefusedException("the connection has " + limit
+                            AuthorizedCall.nameOf(call),
+                            new AccessRefusedException("the connection has " + limit
                                     + " open calls (limits.connection-calls); end some, or open another connection")));
         }
         CALL.get().join(this, call);

@@ -11,15 +11,15 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.walnut.node.config.SecurityConfig;
-import io.walnut.node.door.Door;
-import io.walnut.node.door.LowPriority;
-import io.walnut.node.door.PortThreads;
-import io.walnut.node.door.Visitor;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.net.LowPriority;
+import io.walnut.node.net.PortThreads;
+import io.walnut.node.security.AccessControl;
+import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.security.Guard;
-import io.walnut.node.security.RefusedException;
-import io.walnut.node.security.Right;
+import io.walnut.node.security.Permission;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Arrays;
@@ -32,7 +32,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link Door} does the TLS. Thread-safe. */
+/** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link ConnectionGate} does the TLS. Thread-safe. */
 final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     /** Open health checks of a connection without credentials. */
     static final int STRANGER_CALLS = 16;
@@ -48,7 +48,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
 
     final int mostCalls;
     private final long mostBytes;
-    private final Door door;
+    private final ConnectionGate door;
     /** The threads for handshakes inherit its priority. */
     private final PortThreads lobby = new PortThreads("client-lobby", 1, LowPriority.BACKGROUND::forThisThread);
 
@@ -61,10 +61,10 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     private long total;
 
     /** @param mostBytes the memory that the calls of all connections may hold */
-    ClientPort(SecurityConfig limits, long mostBytes, Guard guard, NodeMetrics metrics) {
+    ClientPort(SecurityConfig limits, long mostBytes, AccessControl guard, NodeMetrics metrics) {
         this.mostCalls = limits.connectionCalls();
         this.mostBytes = mostBytes;
-        this.door = new Door(guard, "client", "h2", limits.connections());
+        this.door = new ConnectionGate(guard, "client", "h2", limits.connections());
         this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
         threads.group().forEach(loop -> loop.execute(() -> {})); // or the lobby would start them, with its priority
         metrics.gauge("walnut_connections_open", door::connections);
@@ -107,8 +107,8 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
                 Channel channel = (Channel) accepted;
                 var _ = listener.eventLoop().register(channel).addListener(registered -> {
                     if (registered.isSuccess()) {
-                        Visitor visitor = door.enter(channel);
-                        channel.pipeline().addLast(new Lobby(() -> {
+                        GatedConnection visitor = door.enter(channel);
+                        channel.pipeline().addLast(new Http2PrefaceHandler(() -> {
                             if (enter(channel, visitor)) {
                                 context.fireChannelRead(channel);
                             }
@@ -120,7 +120,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         return listener;
     }
 
-    private boolean enter(Channel channel, Visitor visitor) {
+    private boolean enter(Channel channel, GatedConnection visitor) {
         ClientConnection connection = new ClientConnection(visitor, channel, this);
         channel.pipeline().addFirst(connection);
         List<SocketAddress> ends = Arrays.asList(channel.remoteAddress(), channel.localAddress());
@@ -144,9 +144,9 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         connection.limitMessages(MAX_MESSAGE_BYTES);
         try {
             Caller caller = connection.visitor.identify(null);
-            caller.require(Right.STATUS, "");
+            caller.require(Permission.STATUS, "");
             connection.visitor.admit(caller);
-        } catch (RefusedException e) {
+        } catch (AccessRefusedException e) {
             // It stays a stranger. Its calls bring a token, or are told the reason.
         }
         return socket.toBuilder().set(ClientConnection.KEY, connection).build();

@@ -1,7 +1,7 @@
 package io.walnut.node.rpc;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.security.Right;
+import io.walnut.node.security.Permission;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
 import io.walnut.protocol.v1.StatusResponse;
@@ -18,9 +18,9 @@ final class ClusterService extends ClusterServiceGrpc.ClusterServiceImplBase {
     public void status(StatusRequest request, StreamObserver<StatusResponse> client) {
         StatusResponse.Builder status = logs.status().toBuilder();
         if (status.hasDisk()
-                && !GuardedCall.caller()
+                && !AuthorizedCall.caller()
                         .map(caller ->
-                                caller.may(Right.DESCRIBE, status.getDisk().getOldestLog()))
+                                caller.may(Permission.DESCRIBE, status.getDisk().getOldestLog()))
                         .orElse(true)) {
             status.getDiskBuilder().clearOldestLog();
         }

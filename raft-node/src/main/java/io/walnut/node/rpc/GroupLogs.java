@@ -3,17 +3,17 @@ package io.walnut.node.rpc;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.append.EntryLog;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.logs.AcceptedLossException;
-import io.walnut.node.logs.Page;
-import io.walnut.node.logs.Pages;
-import io.walnut.node.logs.ProducerExpiry;
-import io.walnut.node.logs.Upkeep;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.ClusterClock;
 import io.walnut.node.raft.state.Applied;
+import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordPage;
+import io.walnut.node.retention.ProducerExpiry;
+import io.walnut.node.retention.RetentionScheduler;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.Damage;
 import io.walnut.protocol.v1.ErrorCode;
@@ -58,8 +58,8 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
 
     private final RaftGroupNode group;
     private final LogView view;
-    private final Pages pages;
-    private final Upkeep upkeep;
+    private final PageReader pages;
+    private final RetentionScheduler upkeep;
     private final HeapGuard heap;
     private final ProducerExpiry producers;
     private final NodeConfig config;
@@ -97,7 +97,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         this.heap = new HeapGuard(pages::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
         this.producers = new ProducerExpiry(
                 config.heap().producerIdleTime(), () -> heap.smallestLimit().bytes());
-        this.upkeep = new Upkeep(
+        this.upkeep = new RetentionScheduler(
                 pages,
                 group::isReadyLeader,
                 this::submit,
@@ -146,16 +146,16 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
-    public Page read(LogInfo log, Pages.Query query, Consumer<Runnable> release) throws RequestException {
+    public RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws RequestException {
         try {
             return view.pages(release).read(log.id(), query).orElseThrow(() -> gone(log, query.fromOffset()));
-        } catch (Pages.UnreadableException e) {
+        } catch (PageReader.UnreadableException e) {
             throw unreadable(log, query.fromOffset(), e);
         }
     }
 
     /** A concurrent trim or deletion may have removed the batch. Any other reason is a failure of this node. */
-    private RequestException unreadable(LogInfo log, long offset, Pages.UnreadableException failure) {
+    private RequestException unreadable(LogInfo log, long offset, PageReader.UnreadableException failure) {
         if (now(log).filter(now -> now.startOffset() <= offset).isEmpty()) {
             return gone(log, offset);
         }

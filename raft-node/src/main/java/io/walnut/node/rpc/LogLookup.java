@@ -122,7 +122,7 @@ final class LogLookup {
     /** Lists the logs that the current caller may see. */
     List<LogInfo> list(String prefix, String after, int limit) {
         return logs.list(
-                GuardedCall.caller().map(caller -> caller.visible(prefix)).orElse(List.of(new Scope(prefix, true))),
+                AuthorizedCall.caller().map(caller -> caller.visible(prefix)).orElse(List.of(new Scope(prefix, true))),
                 after,
                 limit);
     }

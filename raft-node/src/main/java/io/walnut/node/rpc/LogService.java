@@ -104,7 +104,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
         answer(client, () -> {
             String name = nameOf(request);
             RequestException.checkName(name);
-            var settings = Settings.changes(request.getSettings());
+            var settings = SettingsMessages.changes(request.getSettings());
             logs.requireLeader();
             NodeLogs.Created created = wait.forChange(logs.create(name, settings, request.getIfAbsent()));
             return CreateLogResponse.newBuilder()
@@ -130,7 +130,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             LogDetails details = details(log.name());
             return DescribeLogResponse.newBuilder()
                     .setLog(Outcomes.protocol(details.info()))
-                    .setDetails(Settings.protocol(details, logs))
+                    .setDetails(SettingsMessages.protocol(details, logs))
                     .build();
         });
     }
@@ -217,11 +217,11 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     public void alterLog(AlterLogRequest request, StreamObserver<AlterLogResponse> client) {
         answer(client, () -> {
             String name = request.getName();
-            Command alter =
-                    new Command.Configure(0, name, request.getLogId(), false, Settings.changes(request.getSettings()));
+            Command alter = new Command.Configure(
+                    0, name, request.getLogId(), false, SettingsMessages.changes(request.getSettings()));
             return AlterLogResponse.newBuilder()
                     .setLog(change(name, alter))
-                    .setDetails(Settings.protocol(detailsAfterChange(name), logs))
+                    .setDetails(SettingsMessages.protocol(detailsAfterChange(name), logs))
                     .build();
         });
     }
@@ -241,7 +241,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             LogDetails details = detailsAfterChange(log.name());
             return CompactLogResponse.newBuilder()
                     .setLog(Outcomes.protocol(details.info()))
-                    .setDetails(Settings.protocol(details, logs))
+                    .setDetails(SettingsMessages.protocol(details, logs))
                     .build();
         });
     }

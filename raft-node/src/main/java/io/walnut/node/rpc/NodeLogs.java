@@ -1,7 +1,7 @@
 package io.walnut.node.rpc;
 
-import io.walnut.node.logs.Page;
-import io.walnut.node.logs.Pages;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordPage;
 import io.walnut.node.security.Scope;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.StatusResponse;
@@ -59,7 +59,7 @@ public interface NodeLogs {
      * @param release takes the tasks that the caller must run when it no longer needs the page, or after a failure
      * @throws RequestException if the log was deleted meanwhile, or the offset was trimmed; contains the current bounds then
      */
-    Page read(LogInfo log, Pages.Query query, Consumer<Runnable> release) throws RequestException;
+    RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws RequestException;
 
     /**
      * Says why this node's view may be stale, as the predicate of a sentence about the node. Empty while it keeps up with its

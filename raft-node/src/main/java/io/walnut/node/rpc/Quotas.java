@@ -8,8 +8,8 @@ import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.logs.Quota;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.read.Quota;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
 import io.walnut.protocol.v1.ErrorCode;
@@ -58,7 +58,7 @@ final class Quotas implements ServerInterceptor {
         }
         String id = headers.get(HEADER);
         // A client that has proved its name cannot escape its quota under another.
-        Principal who = GuardedCall.caller().map(Caller::who).orElse(Principal.ANYONE);
+        Principal who = AuthorizedCall.caller().map(Caller::who).orElse(Principal.ANYONE);
         String client = !who.equals(Principal.ANYONE)
                 ? who.toString()
                 : id != null && ID.matcher(id).matches()

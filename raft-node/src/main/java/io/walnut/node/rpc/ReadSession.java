@@ -3,10 +3,10 @@ package io.walnut.node.rpc;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.ServerCallStreamObserver;
-import io.walnut.node.logs.CatchUpPace;
-import io.walnut.node.logs.Page;
-import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.read.CatchUpPace;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordPage;
 import io.walnut.protocol.v1.CompactedRange;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ErrorCode;
@@ -77,7 +77,7 @@ final class ReadSession implements AutoCloseable {
         long next = request.getFromOffset();
         boolean last;
         do {
-            Page page = page(log, next, recordsLeft, bytesLeft);
+            RecordPage page = page(log, next, recordsLeft, bytesLeft);
             if (page.compacted().size() > 0) {
                 // The records that superseded these may be newer than the call. Without them the reader would miss
                 // their keys.
@@ -95,17 +95,17 @@ final class ReadSession implements AutoCloseable {
     }
 
     /** The page is empty at the end of the log, and while the client is over its quota: it then learns that the node is there. */
-    private Page page(LogInfo log, long from, long maxRecords, long maxBytes) throws RequestException {
+    private RecordPage page(LogInfo log, long from, long maxRecords, long maxBytes) throws RequestException {
         pageFrom = from;
         pageApplied = logs.appliedIndex();
         // Waits first, so that a client that does not read holds no page and no segment.
         if (from >= log.endOffset() || !awaitReady() || !quotas.mayRead()) {
-            return Page.empty(from);
+            return RecordPage.empty(from);
         }
         pageNanos = System.nanoTime();
-        Page page = logs.read(
+        RecordPage page = logs.read(
                 log,
-                new Pages.Query(from, log.endOffset(), maxRecords, Math.min(MESSAGE_BYTES, maxBytes), filter),
+                new PageReader.Query(from, log.endOffset(), maxRecords, Math.min(MESSAGE_BYTES, maxBytes), filter),
                 borrowed::add);
         quotas.read(page.bytes());
         if (acceptsGaps || page.compacted().size() == 0) {
@@ -116,7 +116,7 @@ final class ReadSession implements AutoCloseable {
             throw RequestException.trimmed(
                     log.name(), from, page.compacted().to(0), current(log).endOffset());
         }
-        return new Page(
+        return new RecordPage(
                 page.runs().stream().filter(run -> run.baseOffset() < gap).toList(), OffsetRanges.NONE, gap);
     }
 
@@ -146,7 +146,7 @@ final class ReadSession implements AutoCloseable {
         while (true) {
             waiter.reset();
             LogInfo now = current(log);
-            Page page = page(now, next, Long.MAX_VALUE, MESSAGE_BYTES);
+            RecordPage page = page(now, next, Long.MAX_VALUE, MESSAGE_BYTES);
             boolean advanced = page.nextOffset() > next;
             if (advanced) {
                 next = page.nextOffset();
@@ -201,12 +201,12 @@ final class ReadSession implements AutoCloseable {
 
     /** Waits until the client is ready, and sends one message. Returns false if the client has cancelled the call. */
     @SuppressWarnings("ThreadPriorityCheck")
-    private boolean send(LogInfo log, Page page, boolean atEnd) {
+    private boolean send(LogInfo log, RecordPage page, boolean atEnd) {
         if (borrowed.isEmpty() && !awaitReady()) {
             return false;
         }
         ReadResponse.Builder message = ReadResponse.newBuilder();
-        for (Page.Run run : page.runs()) {
+        for (RecordPage.Run run : page.runs()) {
             message.addBatches(StoredBatch.newBuilder()
                     .setBaseOffset(run.baseOffset())
                     .setTimestampMs(run.timestampMs())
@@ -242,7 +242,7 @@ final class ReadSession implements AutoCloseable {
         return !client.isCancelled();
     }
 
-    private void giveWay(LogInfo log, Page page) {
+    private void giveWay(LogInfo log, RecordPage page) {
         long end = logs.find(log.name()).orElse(log).endOffset();
         long nanos = pace.pauseNanos(
                 pageFrom, page.nextOffset(), end, sentNanos - pageNanos, logs.appliedIndex() > pageApplied);

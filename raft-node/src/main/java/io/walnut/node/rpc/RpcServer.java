@@ -15,7 +15,7 @@ import io.grpc.protobuf.services.ProtoReflectionServiceV1;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -53,7 +53,7 @@ public final class RpcServer implements AutoCloseable {
             NodeConfig config,
             NodeLogs logs,
             NodeMetrics metrics,
-            Guard guard,
+            AccessControl guard,
             @Nullable ClientPort port,
             @Nullable Cluster group) {
         this.port = port;
@@ -70,12 +70,12 @@ public final class RpcServer implements AutoCloseable {
                         new ClusterService(logs).bindService(),
                         health.getHealthService().bindService(),
                         ProtoReflectionServiceV1.newInstance().bindService())
-                .forEach(service ->
-                        transport.addService(hasSockets ? GuardedCall.guard(service, guard.audit(), errors) : service));
+                .forEach(service -> transport.addService(
+                        hasSockets ? AuthorizedCall.guard(service, guard.audit(), errors) : service));
         if (group != null) {
             group.services(errors, metrics)
                     .forEach(service ->
-                            transport.addService(GuardedCall.guard(service.bindService(), guard.audit(), errors)));
+                            transport.addService(AuthorizedCall.guard(service.bindService(), guard.audit(), errors)));
         }
         this.server = transport
                 .directExecutor()
@@ -108,7 +108,7 @@ public final class RpcServer implements AutoCloseable {
      * @throws IOException if the port cannot be bound; the message names it
      */
     public static RpcServer start(
-            NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, @Nullable Cluster group)
+            NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, @Nullable Cluster group)
             throws IOException {
         // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
         long callBytes = Runtime.getRuntime().maxMemory() / 2;
@@ -116,7 +116,7 @@ public final class RpcServer implements AutoCloseable {
                 config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), group));
     }
 
-    static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, Guard guard, long callBytes)
+    static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, long callBytes)
             throws IOException {
         return started(new RpcServer(
                 config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), null));
@@ -124,7 +124,7 @@ public final class RpcServer implements AutoCloseable {
 
     /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
     public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
-        return started(new RpcServer(config, logs, metrics, Guard.plaintext(config.nodeId()), null, null));
+        return started(new RpcServer(config, logs, metrics, AccessControl.plaintext(config.nodeId()), null, null));
     }
 
     /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */

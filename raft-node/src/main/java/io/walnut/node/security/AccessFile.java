@@ -151,7 +151,7 @@ public final class AccessFile {
             if (!key.matches()) {
                 throw error(
                         value.getValue(),
-                        "unknown key " + RefusedException.quoted(value.getKey())
+                        "unknown key " + AccessRefusedException.quoted(value.getKey())
                                 + "; expected the lists rights, tokens and revoked, or the mapping jwt");
             }
             entries.computeIfAbsent(key.group(1), name -> new Entry(name, value.getValue(), new LinkedHashMap<>()))
@@ -163,8 +163,8 @@ public final class AccessFile {
     }
 
     private void grant(Entry entry) throws ConfigException {
-        Set<Right> rights = EnumSet.noneOf(Right.class);
-        Set<Right> grantable = EnumSet.complementOf(EnumSet.of(Right.ADMIN));
+        Set<Permission> rights = EnumSet.noneOf(Permission.class);
+        Set<Permission> grantable = EnumSet.complementOf(EnumSet.of(Permission.ADMIN));
         for (Found verb : entry.all("verbs")) {
             rights.add(grantable.stream()
                     .filter(right -> right.name().equalsIgnoreCase(verb.text()))
@@ -172,8 +172,8 @@ public final class AccessFile {
                     .orElseThrow(() -> found(verb, "one of " + grantable)));
         }
         List<AccessRules.Grant> given = new ArrayList<>();
-        if (rights.stream().anyMatch(Right::isOnLogs)) {
-            rights.addAll(List.of(Right.DESCRIBE, Right.STATUS));
+        if (rights.stream().anyMatch(Permission::isOnLogs)) {
+            rights.addAll(List.of(Permission.DESCRIBE, Permission.STATUS));
             for (Found logs : entry.all("logs")) {
                 given.add(new AccessRules.Grant(scope(logs), rights));
             }
@@ -240,7 +240,7 @@ public final class AccessFile {
     }
 
     private static ConfigException found(Found value, String expected) {
-        return error(value, "found " + RefusedException.quoted(value.text()) + ", expected " + expected);
+        return error(value, "found " + AccessRefusedException.quoted(value.text()) + ", expected " + expected);
     }
 
     private static ConfigException error(Found at, String message) {

@@ -29,12 +29,12 @@ record AccessRules(
     static final AccessRules EMPTY = new AccessRules(Map.of(), Map.of(), null, Set.of(), Set.of());
 
     /** @param rights including those that come with others */
-    record Grant(Scope logs, Set<Right> rights) {}
+    record Grant(Scope logs, Set<Permission> rights) {}
 
     /** The owner of a token, and until when. */
     record Bearer(Principal who, long untilMs) {}
 
-    boolean allows(Principal who, Right right, String log) {
+    boolean allows(Principal who, Permission right, String log) {
         for (Grant grant : grants.getOrDefault(who, List.of())) {
             if (grant.rights.contains(right) && (!right.isOnLogs() || grant.logs.contains(log))) {
                 return true;
@@ -46,11 +46,11 @@ record AccessRules(
     Stream<Scope> visibleTo(Principal who) {
         return Stream.of(who, Principal.ANYONE)
                 .flatMap(each -> grants.getOrDefault(each, List.of()).stream())
-                .filter(grant -> grant.rights.contains(Right.DESCRIBE))
+                .filter(grant -> grant.rights.contains(Permission.DESCRIBE))
                 .map(Grant::logs);
     }
 
-    Bearer bearerOf(String token, Instant now) throws RefusedException {
+    Bearer bearerOf(String token, Instant now) throws AccessRefusedException {
         String hash = sha256(token); // so the time of the lookup says nothing about a token
         Principal owner = tokens.get(hash);
         if (owner == null && jwts == null) {
@@ -63,14 +63,14 @@ record AccessRules(
         return bearer;
     }
 
-    static RefusedException unknownToken() {
-        return new RefusedException(
+    static AccessRefusedException unknownToken() {
+        return new AccessRefusedException(
                 "the access token is unknown; expected one that the access file lists, or a JWT signed with one of its keys");
     }
 
-    void requireNotRevoked(Principal who) throws RefusedException {
+    void requireNotRevoked(Principal who) throws AccessRefusedException {
         if (revoked.contains(who)) {
-            throw new RefusedException(who + " is revoked in the access file");
+            throw new AccessRefusedException(who + " is revoked in the access file");
         }
     }
 
@@ -93,7 +93,7 @@ record AccessRules(
     NavigableSet<String> lines() {
         NavigableSet<String> lines = new TreeSet<>();
         grants.forEach((who, given) -> given.forEach(grant -> lines.add(who + " has "
-                + grant.rights.stream().map(Right::toString).sorted().toList() + " on " + grant.logs.name()
+                + grant.rights.stream().map(Permission::toString).sorted().toList() + " on " + grant.logs.name()
                 + (grant.logs.isPrefix() ? "*" : ""))));
         tokens.forEach((hash, who) -> lines.add(who + " has a token with the SHA-256 " + hash));
         revoked.forEach(who -> lines.add(who + " is revoked"));

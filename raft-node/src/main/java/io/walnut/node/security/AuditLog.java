@@ -4,7 +4,7 @@ import com.codahale.metrics.Counter;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
-import io.walnut.node.logs.Quota;
+import io.walnut.node.read.Quota;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -105,7 +105,7 @@ public final class AuditLog implements AutoCloseable {
                 outcome);
     }
 
-    void refused(String from, String call, RefusedException refusal) {
+    void refused(String from, String call, AccessRefusedException refusal) {
         if (writer == null) {
             return;
         }

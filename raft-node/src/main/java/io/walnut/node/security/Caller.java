@@ -6,14 +6,14 @@ import org.jspecify.annotations.Nullable;
 
 /** The identity behind one call. Its rights are looked up each time, so that a change of the access file reaches open streams. Thread-safe. */
 public final class Caller {
-    private final Guard guard;
+    private final AccessControl guard;
     private final Principal who;
     private final @Nullable String token;
     private final long untilMs;
     /** The version of the rules that last accepted the token. */
     private volatile Object checkedWith;
 
-    Caller(Guard guard, Principal certified, @Nullable String token) throws RefusedException {
+    Caller(AccessControl guard, Principal certified, @Nullable String token) throws AccessRefusedException {
         this.guard = guard;
         this.token = token;
         AccessRules rules = guard.rules();
@@ -43,44 +43,46 @@ public final class Caller {
             }
             checkedWith = version;
             return false;
-        } catch (RefusedException e) {
+        } catch (AccessRefusedException e) {
             return true;
         }
     }
 
     /** The log is ignored for rights that are not about one. */
-    public boolean may(Right right, String log) {
-        if (right == Right.ADMIN) {
+    public boolean may(Permission right, String log) {
+        if (right == Permission.ADMIN) {
             return guard.allowsEverything(who) && (who.role() == Principal.Role.ADMIN || who.equals(Principal.ANYONE));
         }
         return guard.allowsEverything(who)
-                || (who.role() == Principal.Role.PEER && right == Right.STATUS)
+                || (who.role() == Principal.Role.PEER && right == Permission.STATUS)
                 || guard.rules().allows(who, right, log);
     }
 
-    public void require(Right right, String log) throws RefusedException {
+    public void require(Permission right, String log) throws AccessRefusedException {
         if (!may(right, log)) {
             throw lacks(right, log);
         }
     }
 
-    public void requireSomeLog() throws RefusedException {
+    public void requireSomeLog() throws AccessRefusedException {
         if (visible("").isEmpty()) {
-            throw lacks(Right.STATUS, "");
+            throw lacks(Permission.STATUS, "");
         }
     }
 
-    private RefusedException lacks(Right right, String log) {
+    private AccessRefusedException lacks(Permission right, String log) {
         if (who.equals(Principal.ANYONE)) {
-            return new RefusedException("found neither a client certificate nor an access token, expected one of them");
+            return new AccessRefusedException(
+                    "found neither a client certificate nor an access token, expected one of them");
         }
-        if (right == Right.ADMIN) {
-            return new RefusedException(who, who + " lacks the role admin; use the certificate or token of an admin");
+        if (right == Permission.ADMIN) {
+            return new AccessRefusedException(
+                    who, who + " lacks the role admin; use the certificate or token of an admin");
         }
         if (who.role() == Principal.Role.PEER) {
-            return new RefusedException(who, who + " is a node; use the certificate of a client or an admin");
+            return new AccessRefusedException(who, who + " is a node; use the certificate of a client or an admin");
         }
-        return new RefusedException(
+        return new AccessRefusedException(
                 who,
                 who
                         + switch (right) {
@@ -88,7 +90,7 @@ public final class Caller {
                             case DESCRIBE -> " has no right";
                             default -> " lacks the right '" + right + "'";
                         }
-                        + (right.isOnLogs() ? " on log " + RefusedException.quoted(log) : "")
+                        + (right.isOnLogs() ? " on log " + AccessRefusedException.quoted(log) : "")
                         + "; an operator grants rights in the access file");
     }
 

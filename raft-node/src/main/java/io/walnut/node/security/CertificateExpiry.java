@@ -27,7 +27,7 @@ record CertificateExpiry(X509Certificate certificate, Use use) {
         if (!now.plus(NOTICE).isAfter(time())) {
             return Optional.empty();
         }
-        String subject = RefusedException.quoted(certificate.getSubjectX500Principal());
+        String subject = AccessRefusedException.quoted(certificate.getSubjectX500Principal());
         String when = (now.isAfter(time()) ? " expired at " : " expires within a week, at ") + time();
         return Optional.of(
                 switch (use) {

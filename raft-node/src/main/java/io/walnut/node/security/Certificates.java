@@ -68,7 +68,7 @@ public final class Certificates {
         try {
             requireNode(verify(chain, now), nodeId);
             requireUsage(chain.getFirst(), SERVER_AUTH, "serverAuth");
-        } catch (RefusedException e) {
+        } catch (AccessRefusedException e) {
             throw new IOException(files.certificate() + ": " + e.getMessage(), e);
         }
     }
@@ -195,32 +195,33 @@ public final class Certificates {
     }
 
     /** Returns the owner of a certificate, which is followed by those of intermediate CAs. */
-    Principal verify(List<X509Certificate> shown, Instant now) throws RefusedException {
+    Principal verify(List<X509Certificate> shown, Instant now) throws AccessRefusedException {
         X509Certificate leaf = shown.getFirst();
         long length = shown.stream().distinct().count();
         if (length > LONGEST_CHAIN) {
-            throw new RefusedException(
+            throw new AccessRefusedException(
                     named(leaf) + " has a chain of " + length + ", expected at most " + LONGEST_CHAIN);
         }
         for (X509Certificate each : shown) {
             if (now.isAfter(each.getNotAfter().toInstant())) {
-                throw new RefusedException(
+                throw new AccessRefusedException(
                         named(each) + " expired at " + each.getNotAfter().toInstant() + "; renew it");
             }
             if (now.isBefore(each.getNotBefore().toInstant())) {
-                throw new RefusedException(named(each) + " is not valid before "
+                throw new AccessRefusedException(named(each) + " is not valid before "
                         + each.getNotBefore().toInstant() + "; check the clocks");
             }
         }
         requireTrusted(shown, now);
         requireUsage(leaf, CLIENT_AUTH, "clientAuth");
         if (leaf.getKeyUsage() != null && !leaf.getKeyUsage()[0]) {
-            throw new RefusedException(named(leaf) + " lacks the key usage digitalSignature; get one that has it");
+            throw new AccessRefusedException(
+                    named(leaf) + " lacks the key usage digitalSignature; get one that has it");
         }
         String name = commonName(leaf);
         return Principal.parse(name)
                 .or(() -> Principal.of(Principal.Role.CLIENT, name))
-                .orElseThrow(() -> new RefusedException(
+                .orElseThrow(() -> new AccessRefusedException(
                         named(leaf) + " names nobody; expected one common name, such as client:orders, of "
                                 + Principal.EXPECTED_NAME));
     }
@@ -242,7 +243,7 @@ public final class Certificates {
         }
     }
 
-    private void requireTrusted(List<X509Certificate> shown, Instant now) throws RefusedException {
+    private void requireTrusted(List<X509Certificate> shown, Instant now) throws AccessRefusedException {
         X509Certificate leaf = shown.getFirst();
         try {
             X509CertSelector target = new X509CertSelector();
@@ -253,33 +254,33 @@ public final class Certificates {
             path.setDate(Date.from(now));
             CertPathBuilder.getInstance("PKIX").build(path);
         } catch (GeneralSecurityException e) {
-            throw new RefusedException(named(leaf)
+            throw new AccessRefusedException(named(leaf)
                     + (leaf.getIssuerX500Principal().equals(leaf.getSubjectX500Principal())
                             ? " is self-signed"
                             : " has no valid chain from its issuer "
-                                    + RefusedException.quoted(leaf.getIssuerX500Principal())
+                                    + AccessRefusedException.quoted(leaf.getIssuerX500Principal())
                                     + " to a CA that the node trusts")
                     + "; get one from the cluster's CA, or append the certificates of intermediate CAs to its file");
         }
     }
 
-    private static void requireUsage(X509Certificate leaf, String usage, String name) throws RefusedException {
+    private static void requireUsage(X509Certificate leaf, String usage, String name) throws AccessRefusedException {
         try {
             if (leaf.getExtendedKeyUsage() != null
                     && !leaf.getExtendedKeyUsage().contains(usage)) {
-                throw new RefusedException(
+                throw new AccessRefusedException(
                         named(leaf) + " lacks the extended key usage " + name + "; get one that has it");
             }
         } catch (CertificateParsingException e) {
-            throw new RefusedException(named(leaf) + " has a malformed extended key usage");
+            throw new AccessRefusedException(named(leaf) + " has a malformed extended key usage");
         }
     }
 
-    static void requireNode(Principal who, String id) throws RefusedException {
+    static void requireNode(Principal who, String id) throws AccessRefusedException {
         if (!who.isNode(id)) {
-            throw new RefusedException(
+            throw new AccessRefusedException(
                     (who.equals(Principal.ANYONE) ? "found no certificate" : "found the certificate of " + who)
-                            + ", expected one with the common name " + RefusedException.quoted("peer:" + id));
+                            + ", expected one with the common name " + AccessRefusedException.quoted("peer:" + id));
         }
     }
 
@@ -291,6 +292,6 @@ public final class Certificates {
     }
 
     static String named(X509Certificate certificate) {
-        return "the certificate " + RefusedException.quoted(certificate.getSubjectX500Principal());
+        return "the certificate " + AccessRefusedException.quoted(certificate.getSubjectX500Principal());
     }
 }

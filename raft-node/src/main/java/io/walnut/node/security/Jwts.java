@@ -152,7 +152,7 @@ final class Jwts {
                                 AccessRules.fingerprint(new TreeMap<>(key.getRequiredParams()).toString())));
     }
 
-    AccessRules.Bearer verify(String token, String hash, Instant now) throws RefusedException {
+    AccessRules.Bearer verify(String token, String hash, Instant now) throws AccessRefusedException {
         Verifier used = verifier();
         JWTClaimsSet claims = used.claims(token, hash).orElseThrow(() -> unverified(token, used));
         if (!issuer.equals(claims.getIssuer())) {
@@ -169,11 +169,11 @@ final class Jwts {
             throw wrong("exp", expires.getEpochSecond(), "seconds since 1970, not milliseconds");
         }
         if (now.minus(SKEW).isAfter(expires)) {
-            throw new RefusedException("the JWT expired at " + expires + "; get a new one");
+            throw new AccessRefusedException("the JWT expired at " + expires + "; get a new one");
         }
         if (claims.getNotBeforeTime() != null
                 && now.plus(SKEW).isBefore(claims.getNotBeforeTime().toInstant())) {
-            throw new RefusedException(
+            throw new AccessRefusedException(
                     "the JWT is not valid before " + claims.getNotBeforeTime().toInstant() + "; check the clocks");
         }
         Object role = Objects.requireNonNullElse(claims.getClaim(ROLE_CLAIM), "client");
@@ -188,7 +188,7 @@ final class Jwts {
         return new AccessRules.Bearer(who, expires.toEpochMilli());
     }
 
-    private RefusedException unverified(String token, Verifier used) {
+    private AccessRefusedException unverified(String token, Verifier used) {
         JWSHeader header;
         try {
             header = SignedJWT.parse(token).getHeader();
@@ -196,21 +196,22 @@ final class Jwts {
             return AccessRules.unknownToken();
         }
         if (!isAccepted(header.getType())) {
-            return new RefusedException("the JWT's header typ is " + RefusedException.quoted(header.getType())
-                    + ", expected JWT or at+jwt; send an access token");
+            return new AccessRefusedException(
+                    "the JWT's header typ is " + AccessRefusedException.quoted(header.getType())
+                            + ", expected JWT or at+jwt; send an access token");
         }
         String id = header.getKeyID();
         String unknownId = id == null || used.keys.getKeyByKeyId(id) != null ? null : id;
         if (remote != null) {
             remote.requestRefresh(); // even for a known id: some issuers keep it when they replace the key
             if (remote.mayBeOutdated(unknownId) || !verifier().equals(used)) {
-                return RefusedException.temporary(
+                return AccessRefusedException.temporary(
                         "this node has not yet fetched the issuer's current keys, which it needs to verify the JWT; try again");
             }
         }
         return unknownId == null
                 ? AccessRules.unknownToken()
-                : new RefusedException("the JWT names the key " + RefusedException.quoted(unknownId)
+                : new AccessRefusedException("the JWT names the key " + AccessRefusedException.quoted(unknownId)
                         + (remote == null
                                 ? ", which this node does not have; update the file of jwt.keys"
                                 : ", which the issuer does not publish at the URL in jwt.keys; get a new token"));
@@ -221,9 +222,9 @@ final class Jwts {
                 || TYPES.contains(type.getType().toLowerCase(Locale.ROOT).replaceFirst("^application/", ""));
     }
 
-    private static RefusedException wrong(String claim, @Nullable Object found, String expected) {
-        return new RefusedException("the JWT's claim " + claim + " is "
-                + (found == null ? "missing" : RefusedException.quoted(found)) + ", expected " + expected);
+    private static AccessRefusedException wrong(String claim, @Nullable Object found, String expected) {
+        return new AccessRefusedException("the JWT's claim " + claim + " is "
+                + (found == null ? "missing" : AccessRefusedException.quoted(found)) + ", expected " + expected);
     }
 
     /** Checks signatures against one version of the keys. */

@@ -26,14 +26,14 @@ public final class TlsContexts {
     /** A handshake takes two round trips; the rest is for engines that report its end late. */
     private static final int MAX_ROUND_TRIPS = 8;
 
-    private final Guard guard;
+    private final AccessControl guard;
     private final String protocol;
     private Built built;
 
     private record Built(Certificates from, SslContext server, SslContext client) {}
 
     /** @param protocol the name of the port's protocol in the handshake (ALPN) */
-    public TlsContexts(Guard guard, String protocol) {
+    public TlsContexts(AccessControl guard, String protocol) {
         this.guard = guard;
         this.protocol = protocol;
         this.built = build(guard.certificates());
@@ -142,7 +142,7 @@ public final class TlsContexts {
     }
 
     /**
-     * The handshake only proves that the other end has the key of its certificate. {@link Guard#verify} judges the certificate before
+     * The handshake only proves that the other end has the key of its certificate. {@link AccessControl#verify} judges the certificate before
      * anything is served, because an alert of TLS could not say what is wrong with it (ADR 28).
      */
     private static final class JudgedAfterwards extends X509ExtendedTrustManager {

@@ -5,7 +5,7 @@ import io.walnut.cli.Output;
 import io.walnut.cli.OutputOption;
 import io.walnut.cli.PrintingCommand;
 import io.walnut.node.bench.WalBenchCommand;
-import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalRangeException;

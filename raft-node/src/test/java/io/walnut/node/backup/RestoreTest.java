@@ -3,8 +3,8 @@ package io.walnut.node.backup;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.node.raft.log.EntryTag;
 import io.walnut.node.raft.snapshot.SnapshotFile;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.wal.Batch;

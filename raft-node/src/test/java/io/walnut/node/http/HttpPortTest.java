@@ -3,7 +3,7 @@ package io.walnut.node.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -24,7 +24,7 @@ class HttpPortTest {
     HttpPortTest() throws Exception {
         port = new HttpPort(
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                Guard.plaintext("n1"),
+                AccessControl.plaintext("n1"),
                 () -> health,
                 metrics,
                 Map.of("version", "1.2.3"));

@@ -3,7 +3,7 @@ package io.walnut.node.raft;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.log.EntryTag;
+import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;

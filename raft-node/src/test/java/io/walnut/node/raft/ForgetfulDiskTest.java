@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.LeaderNote;
+import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalException;
 import java.io.IOException;
@@ -374,8 +374,8 @@ class ForgetfulDiskTest {
                 call.from(),
                 call.lane(),
                 call.connection(),
-                LeaderNote.of(request)
-                        .map(note -> new LeaderNote(note.lastEntry(), null).addTo(bare))
+                LeaderFields.of(request)
+                        .map(note -> new LeaderFields(note.lastEntry(), null).addTo(bare))
                         .orElse(request),
                 call.entries());
     }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
-import io.walnut.node.raft.members.Orders;
+import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -51,7 +51,7 @@ class LearnersTest {
         return cluster;
     }
 
-    private static Orders orders(LoopbackCluster cluster) {
+    private static MembershipChanges orders(LoopbackCluster cluster) {
         return cluster.node(cluster.awaitLeader()).membership().orders();
     }
 

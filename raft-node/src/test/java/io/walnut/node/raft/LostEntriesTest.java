@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.AckWatermark;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.LeaderNote;
-import io.walnut.node.raft.vote.Promise;
-import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.raft.vote.LeaderFields;
+import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -79,8 +79,8 @@ class LostEntriesTest {
             if (call.request() instanceof RequestVoteRequestProto) {
                 asked.incrementAndGet();
             } else if (call.request() instanceof AppendEntriesRequestProto request) {
-                LeaderNote.of(request)
-                        .map(LeaderNote::remembered)
+                LeaderFields.of(request)
+                        .map(LeaderFields::remembered)
                         .ifPresent(entry -> remembered.put(member, entry.getIndex()));
             }
             return next.handle(call);
@@ -191,7 +191,7 @@ class LostEntriesTest {
                         e -> assertThat(e.reason()).isEqualTo(StartRefusedException.Reason.RECORDS_LOST))
                 .hasMessageContaining("delete this file");
 
-        Files.delete(cluster.groupDirectory("n1").resolve(PromiseKeeper.FILE_NAME));
+        Files.delete(cluster.groupDirectory("n1").resolve(LostEntryDetector.FILE_NAME));
         cluster.start("n1");
         cluster.submit("goes on");
         assertThat(cluster.state("n1").texts()).hasSizeLessThan(EARLY + LATE).endsWith("goes on");
@@ -255,8 +255,11 @@ class LostEntriesTest {
 
     private static long promised(Path group) {
         try {
-            byte[] file = Files.readAllBytes(group.resolve(PromiseKeeper.FILE_NAME));
-            return Promise.decode(ByteBuffer.wrap(file)).orElseThrow().end().getIndex();
+            byte[] file = Files.readAllBytes(group.resolve(LostEntryDetector.FILE_NAME));
+            return AckWatermark.decode(ByteBuffer.wrap(file))
+                    .orElseThrow()
+                    .end()
+                    .getIndex();
         } catch (IOException e) {
             return -1;
         }

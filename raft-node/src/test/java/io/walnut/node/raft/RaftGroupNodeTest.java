@@ -5,11 +5,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.node.raft.log.CatchingUp;
-import io.walnut.node.raft.log.WalRaftLog;
-import io.walnut.node.raft.log.WalRaftLogTest;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.storage.FollowerRetention;
+import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.storage.WalRaftLogTest;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.StartRefusedException;
@@ -336,7 +336,7 @@ class RaftGroupNodeTest {
             String filler = "x".repeat(200);
             RaftGroupNode leader = cluster.node(cluster.awaitLeader());
             List<CompletableFuture<Applied>> appends = new ArrayList<>();
-            for (int i = 0; i < 3 * CatchingUp.PRESERVED_ENTRIES; i++) {
+            for (int i = 0; i < 3 * FollowerRetention.PRESERVED_ENTRIES; i++) {
                 appends.add(leader.submit(text(i + filler)));
             }
             CompletableFuture.allOf(appends.toArray(CompletableFuture[]::new)).get(60, TimeUnit.SECONDS);
@@ -350,7 +350,7 @@ class RaftGroupNodeTest {
             cluster.start(follower);
             cluster.submit("after");
             cluster.awaitEqual();
-            assertThat(cluster.state(follower).appliedSinceLoad()).isLessThan(2 * CatchingUp.PRESERVED_ENTRIES);
+            assertThat(cluster.state(follower).appliedSinceLoad()).isLessThan(2 * FollowerRetention.PRESERVED_ENTRIES);
             for (RecordingState.Command command : cluster.state(follower).commands()) {
                 assertThat(utf8(cluster.node(follower).readCommand(command.lsn())))
                         .isEqualTo(command.text());

@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.LoweredThreads;
-import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;

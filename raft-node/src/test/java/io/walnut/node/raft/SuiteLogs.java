@@ -1,8 +1,8 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.log.Damage;
-import io.walnut.node.raft.log.SnapshotSource;
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.SnapshotSource;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.BackgroundWork;
 import io.walnut.wal.Batch;
 import io.walnut.wal.LsnRange;

@@ -20,7 +20,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.FreePorts;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LoopbackCluster;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.CreateLogRequest;
@@ -83,7 +83,8 @@ class ClientPortTest {
                         "60s",
                         "limits.connection-calls",
                         "" + CALLS));
-        server = RpcServer.start(config, logs, metrics, Guard.start(config, metrics, InstantSource.system()), 8 << 20);
+        server = RpcServer.start(
+                config, logs, metrics, AccessControl.start(config, metrics, InstantSource.system()), 8 << 20);
         var channels = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .disableRetry()
@@ -284,8 +285,8 @@ class ClientPortTest {
                                 .build(),
                         (_, _) -> new ServerCall.Listener<>() {})
                 .build();
-        assertThatThrownBy(() ->
-                        GuardedCall.guard(service, Guard.plaintext("n1").audit(), new Errors(_ -> Optional.empty())))
+        assertThatThrownBy(() -> AuthorizedCall.guard(
+                        service, AccessControl.plaintext("n1").audit(), new Errors(_ -> Optional.empty())))
                 .hasMessageContaining("New/Call has no rule");
     }
 

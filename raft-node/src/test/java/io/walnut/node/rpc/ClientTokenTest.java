@@ -11,7 +11,7 @@ import io.grpc.stub.MetadataUtils;
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LoopbackCluster;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.SecureCluster;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -32,7 +32,7 @@ class ClientTokenTest {
                         rights + "tokens: [{who: client:probe, sha256: "
                                 + Hashing.sha256().hashString("secret", UTF_8) + "}]");
                 FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 1 << 20));
-                Guard guard = Guard.start(
+                AccessControl guard = AccessControl.start(
                         files.config(1, Map.of("audit.file", "none")),
                         metrics,
                         () -> Instant.now().plusSeconds(aheadSeconds.get()));

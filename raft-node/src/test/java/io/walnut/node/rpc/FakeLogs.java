@@ -2,9 +2,9 @@ package io.walnut.node.rpc;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.append.AppendBatcher;
-import io.walnut.node.logs.Page;
-import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordPage;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.Durability;
 import io.walnut.protocol.v1.EncodedBatch;
@@ -178,11 +178,11 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     }
 
     @Override
-    public synchronized Page read(LogInfo log, Pages.Query query, Consumer<Runnable> release) {
+    public synchronized RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) {
         long fromOffset = query.fromOffset();
         long maxRecords = Math.min(query.maxRecords(), query.toOffset() - fromOffset);
         long next = fromOffset;
-        List<Page.Run> found = new ArrayList<>();
+        List<RecordPage.Run> found = new ArrayList<>();
         long bytes = 0;
         for (StoredBatch batch : batches.getOrDefault(log.id(), List.of())) {
             long end = batch.getBaseOffset() + batch.getBatch().getCount();
@@ -190,7 +190,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
                     && (maxRecords > Long.MAX_VALUE - fromOffset || batch.getBaseOffset() < fromOffset + maxRecords);
             if (wanted && (found.isEmpty() || bytes < query.maxBytes())) {
                 EncodedBatch encoded = batch.getBatch();
-                found.add(new Page.Run(
+                found.add(new RecordPage.Run(
                         batch.getBaseOffset(),
                         encoded.getCount(),
                         batch.getTimestampMs(),
@@ -200,7 +200,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
                 bytes += batch.getBatch().getRecords().size();
             }
         }
-        return new Page(found, OffsetRanges.NONE, next);
+        return new RecordPage(found, OffsetRanges.NONE, next);
     }
 
     @Override

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.FreePorts;
-import io.walnut.node.logs.Pages;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.read.PageReader;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
@@ -97,7 +97,7 @@ class GroupLogsTest {
                 RequestException.class,
                 () -> logs.read(
                         log,
-                        new Pages.Query(offset, log.endOffset(), Long.MAX_VALUE, Long.MAX_VALUE, null),
+                        new PageReader.Query(offset, log.endOffset(), Long.MAX_VALUE, Long.MAX_VALUE, null),
                         Runnable::run));
         return Objects.requireNonNull(failure).detail();
     }

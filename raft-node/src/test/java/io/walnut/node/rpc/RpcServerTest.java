@@ -16,7 +16,7 @@ import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.local.FreePorts;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
@@ -84,7 +84,7 @@ class RpcServerTest {
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
         metrics = new NodeMetrics();
-        server = RpcServer.start(config, logs, metrics, Guard.plaintext("n1"), null);
+        server = RpcServer.start(config, logs, metrics, AccessControl.plaintext("n1"), null);
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .build();

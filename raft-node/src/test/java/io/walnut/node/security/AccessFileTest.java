@@ -89,10 +89,10 @@ class AccessFileTest {
                     .toList();
             String prefix = name(random, 0);
 
-            assertThat(logs.stream().filter(log -> rules.allows(A, Right.READ, log)))
+            assertThat(logs.stream().filter(log -> rules.allows(A, Permission.READ, log)))
                     .as("seed " + seed)
                     .isEqualTo(expected);
-            assertThat(logs).as("seed " + seed).noneMatch(log -> rules.allows(A, Right.APPEND, log));
+            assertThat(logs).as("seed " + seed).noneMatch(log -> rules.allows(A, Permission.APPEND, log));
             assertThat(Scope.below(prefix, rules.visibleTo(A)).stream()
                             .flatMap(scope -> logs.stream().filter(scope::contains)))
                     .as("seed " + seed)
@@ -112,7 +112,8 @@ class AccessFileTest {
                 yaml.setCharAt(random.nextInt(good.length()), (char) random.nextInt(128));
             }
             try {
-                assertThat(read(yaml.toString()).allows(A, Right.DELETE, "y")).isFalse();
+                assertThat(read(yaml.toString()).allows(A, Permission.DELETE, "y"))
+                        .isFalse();
             } catch (IOException | RuntimeException e) {
                 assertThat(e).as("seed " + seed).isInstanceOf(IOException.class).hasMessageContaining("access.yaml");
             }

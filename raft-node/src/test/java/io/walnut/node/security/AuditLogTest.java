@@ -60,9 +60,9 @@ class AuditLogTest {
     @Test
     void aFloodOfRefusalsIsCountedAndHidesNothingElse() throws Exception {
         for (int i = 0; i < 50_000; i++) {
-            audit.refused("10.0.0.1", "Read", new RefusedException("flood"));
+            audit.refused("10.0.0.1", "Read", new AccessRefusedException("flood"));
         }
-        audit.refused("10.0.0.2", "Read", new RefusedException("single"));
+        audit.refused("10.0.0.2", "Read", new AccessRefusedException("single"));
         List<String> lines = linesAfterChanging("orders");
 
         assertThat(String.join("\n", lines)).contains("single", "orders", "\"event\":\"dropped\"");

@@ -45,8 +45,8 @@ class CertificatesTest {
         files = cluster.tls(1);
     }
 
-    private Guard start() throws IOException {
-        return Guard.start(config, metrics, () -> now);
+    private AccessControl start() throws IOException {
+        return AccessControl.start(config, metrics, () -> now);
     }
 
     private void installNodeOf(TestCertificate ca, TestCertificate... trusted) throws Exception {
@@ -126,7 +126,7 @@ class CertificatesTest {
         TestCertificate ca =
                 TestCertificate.root("ca", TestCertificate.keys(caType, caBits), TestCertificate.FAR_FUTURE);
         TestCertificate node = ca.issue("peer:n1", TestCertificate.keys(type, bits));
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             Certificates before = guard.certificates();
             node.install(files, List.of(node), ca);
             guard.look();
@@ -163,12 +163,12 @@ class CertificatesTest {
         Instant end = now.plus(Duration.ofDays(10));
         TestCertificate ca = TestCertificate.root("ending", root.keys(), end);
         installNodeOf(ca, ca);
-        Logger logger = (Logger) LoggerFactory.getLogger(Guard.class);
+        Logger logger = (Logger) LoggerFactory.getLogger(AccessControl.class);
         ListAppender<ILoggingEvent> log = new ListAppender<>();
         log.list = new CopyOnWriteArrayList<>();
         log.start();
         logger.addAppender(log);
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             assertThat(expiryMetric()).isEqualTo(end.getEpochSecond());
             assertThat(guard.warnings()).isEmpty();
 
@@ -198,7 +198,7 @@ class CertificatesTest {
     @Test
     void anotherTrustedCaThatHasExpiredIsOnlyAWarning() throws Exception {
         installNodeOf(root, root, TestCertificate.root("former", TestCertificate.keys("EC", 256), now.minusSeconds(1)));
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             assertThat(warningsOfValidate()).singleElement().asString().contains("trusted CA 'CN=former' expired");
             assertThat(guard.warnings()).isEmpty();
             assertThat(expiryMetric()).isEqualTo(TestCertificate.FAR_FUTURE.getEpochSecond());
@@ -208,7 +208,7 @@ class CertificatesTest {
     @Test
     void aShortLivedCertificateRaisesTheAlarmOnlyInItsLastQuarter() throws Exception {
         cluster.authority.issue(files, "peer:n1", SecureCluster.HOSTS, now, now.plus(Duration.ofHours(24)));
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             now = now.plus(Duration.ofHours(17));
             assertThat(guard.warnings()).isEmpty();
             now = now.plus(Duration.ofHours(2));
@@ -220,7 +220,7 @@ class CertificatesTest {
     void aNodeWithTheSharedCertificateIsRevokedByItsIdAlone() throws Exception {
         cluster.authority.issue(files, "peer:*", SecureCluster.HOSTS);
         cluster.access("revoked: [peer:n3]");
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             guard.admit(() -> List.of("n1", "n2"), _ -> true);
             Principal shared = guard.verify(guard.certificates().chain()).who();
 

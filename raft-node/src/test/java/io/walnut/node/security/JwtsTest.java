@@ -41,14 +41,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 class JwtsTest {
     private final ECKey key = new ECKeyGenerator(Curve.P_256).generate();
     private final Path keys;
-    private final Guard guard;
+    private final AccessControl guard;
     private volatile Instant now = Instant.now();
 
     JwtsTest(@TempDir Path directory) throws Exception {
         keys = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
         var files = new SecureCluster(
                 directory, 1, "jwt: {keys: keys.json, issuer: login, audience: walnut}\nrevoked: client:former");
-        guard = Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), () -> now);
+        guard = AccessControl.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), () -> now);
     }
 
     @AfterEach
@@ -74,7 +74,7 @@ class JwtsTest {
         return caller(sign(claims, JWSAlgorithm.ES256, new ECDSASigner(key)));
     }
 
-    private Caller caller(String token) throws RefusedException {
+    private Caller caller(String token) throws AccessRefusedException {
         return guard.identify(Principal.ANYONE, "bearer " + token);
     }
 
@@ -137,7 +137,7 @@ class JwtsTest {
                         "client:former is revoked",
                         claims().subject("former"))
                 .forEach((reason, claims) -> assertThatThrownBy(() -> caller(claims))
-                        .isInstanceOf(RefusedException.class)
+                        .isInstanceOf(AccessRefusedException.class)
                         .hasMessageContaining(reason));
     }
 

@@ -172,9 +172,10 @@ class ReloadTest {
         SecureCluster files = new SecureCluster(directory, 1, "revoked: [admin:former]");
         NodeMetrics metrics = new NodeMetrics();
         AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
-        try (Guard guard = Guard.start(files.config(1, Map.of("audit.file", "none")), metrics, now::get)) {
+        try (AccessControl guard =
+                AccessControl.start(files.config(1, Map.of("audit.file", "none")), metrics, now::get)) {
             Certificates before = guard.certificates();
-            Guard.Proof proof = guard.verify(before.chain());
+            AccessControl.Proof proof = guard.verify(before.chain());
             files.access("revoked: [former");
             Files.writeString(files.tls(1).resolve("tls.key"), "");
             guard.look();
@@ -193,8 +194,8 @@ class ReloadTest {
     @Test
     void aNodeThatIsRevokedSaysWhyItIsNotReady() throws Exception {
         SecureCluster files = new SecureCluster(directory, 1, "revoked: [peer:n2]");
-        try (Guard guard =
-                Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), InstantSource.system())) {
+        try (AccessControl guard = AccessControl.start(
+                files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), InstantSource.system())) {
             assertThat(guard.whyNotReady()).isEmpty();
             for (String entry : List.of(
                     "peer:n1",
@@ -213,17 +214,17 @@ class ReloadTest {
     void withoutAnAccessFileEveryClientOfTheCaMayDoEverythingAndNobodyElse() throws Exception {
         NodeConfig config =
                 new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none", "access.file", "none"));
-        try (Guard guard = Guard.start(config, new NodeMetrics(), InstantSource.system())) {
+        try (AccessControl guard = AccessControl.start(config, new NodeMetrics(), InstantSource.system())) {
             assertThat(guard.identify(new Principal(Principal.Role.CLIENT, "a"), null)
-                            .may(Right.DELETE, "x"))
+                            .may(Permission.DELETE, "x"))
                     .isTrue();
             assertThat(guard.identify(new Principal(Principal.Role.PEER, "n1"), null)
-                            .may(Right.READ, "x"))
+                            .may(Permission.READ, "x"))
                     .isFalse();
-            assertThat(guard.identify(Principal.ANYONE, null).may(Right.STATUS, ""))
+            assertThat(guard.identify(Principal.ANYONE, null).may(Permission.STATUS, ""))
                     .isFalse();
             assertThatThrownBy(() -> guard.identify(Principal.ANYONE, "Bearer x"))
-                    .isInstanceOf(RefusedException.class);
+                    .isInstanceOf(AccessRefusedException.class);
         }
     }
 
@@ -234,8 +235,10 @@ class ReloadTest {
         files.authority.issue(
                 files.tls(1), "peer:n1", SecureCluster.HOSTS, start.minusSeconds(60), start.plusSeconds(60));
         AtomicReference<Instant> now = new AtomicReference<>(start);
-        try (Guard guard = Guard.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), now::get)) {
-            Guard.Proof member = guard.verify(Pem.certificates(files.tls(2).resolve("tls.crt")));
+        try (AccessControl guard =
+                AccessControl.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), now::get)) {
+            AccessControl.Proof member =
+                    guard.verify(Pem.certificates(files.tls(2).resolve("tls.crt")));
             assertThat(guard.whyNotReady()).isEmpty();
             now.set(start.plusSeconds(61));
             assertThat(guard.whyNotReady().orElseThrow()).contains("own certificate expired");
@@ -263,7 +266,7 @@ class ReloadTest {
     void eachWrongEditIsReportedOnce() throws Exception {
         SecureCluster files = new SecureCluster(directory, 1, "");
         Files.createDirectory(directory.resolve("n1"));
-        Guard guard = Guard.start(files.config(1, Map.of()), new NodeMetrics(), InstantSource.system());
+        AccessControl guard = AccessControl.start(files.config(1, Map.of()), new NodeMetrics(), InstantSource.system());
         try (guard) {
             for (String wrong : List.of("revoked: [a]", "revoked: [ab]")) {
                 files.access(wrong);

@@ -115,14 +115,14 @@ class RemoteKeySetTest {
         return token.serialize();
     }
 
-    private Guard start() throws Exception {
-        Guard guard = Guard.start(cluster.config(1, Map.of("audit.file", "none")), metrics, () -> now);
+    private AccessControl start() throws Exception {
+        AccessControl guard = AccessControl.start(cluster.config(1, Map.of("audit.file", "none")), metrics, () -> now);
         pass(guard, Duration.ZERO);
         return guard;
     }
 
     /** Advances the clock, and waits for the fetch that this makes due, if any. */
-    private void pass(Guard guard, Duration time) {
+    private void pass(AccessControl guard, Duration time) {
         now = now.plus(time);
         guard.look();
         guard.look();
@@ -130,14 +130,14 @@ class RemoteKeySetTest {
         LoopbackCluster.await("the fetch ends", () -> !keys.isFetching());
     }
 
-    private Caller caller(Guard guard, ECKey key) throws Exception {
+    private Caller caller(AccessControl guard, ECKey key) throws Exception {
         return guard.identify(Principal.ANYONE, "Bearer " + token(key));
     }
 
-    private void assertRefused(Guard guard, ECKey key, boolean temporarily) {
+    private void assertRefused(AccessControl guard, ECKey key, boolean temporarily) {
         assertThatThrownBy(() -> caller(guard, key))
                 .isInstanceOfSatisfying(
-                        RefusedException.class,
+                        AccessRefusedException.class,
                         refusal -> assertThat(refusal.isTemporary()).isEqualTo(temporarily));
     }
 
@@ -177,7 +177,7 @@ class RemoteKeySetTest {
 
     @Test
     void unknownKeysCauseOneFetchPerIntervalAndAreThenRefusedForGood() throws Exception {
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             for (int i = 0; i < 4; i++) {
                 assertRefused(guard, key("unknown" + i), true);
                 pass(guard, Duration.ofSeconds(1));
@@ -192,7 +192,7 @@ class RemoteKeySetTest {
 
     @Test
     void aFetchThatBeganBeforeATokenArrivedDoesNotRefuseItAndHoldsUpNoCall() throws Exception {
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             bodyAllowed = new CompletableFuture<>();
             now = now.plus(RemoteKeySet.REFRESH_INTERVAL);
             LoopbackCluster.await("the second request", () -> requests.get() == 2);
@@ -210,7 +210,7 @@ class RemoteKeySetTest {
 
     @Test
     void aWithdrawnKeyEndsItsCallsAndKeepsTheFingerprint() throws Exception {
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             Caller caller = caller(guard, first);
             String fingerprint = guard.rules().fingerprint();
             body = new JWKSet(second).toString();
@@ -225,7 +225,7 @@ class RemoteKeySetTest {
     @ParameterizedTest
     @CsvSource({"503, keys", "302, keys", "200, no keys", "200, too large"})
     void aFailedFetchIsReportedAndKeepsTheLastKeys(int wrongStatus, String content) throws Exception {
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             String next = new JWKSet(second).toString();
             status = wrongStatus;
             body = switch (content) {
@@ -251,7 +251,7 @@ class RemoteKeySetTest {
 
     @Test
     void theKeysOutlastChangesOfTheAccessFileWhileTheIssuerIsDown() throws Exception {
-        try (Guard guard = start()) {
+        try (AccessControl guard = start()) {
             status = 503;
             for (String ca : List.of("ca/ca.crt", "missing.crt", "other.crt")) {
                 TestCertificate.write(directory.resolve("other.crt"), List.of(TestCertificate.root("other")));

@@ -130,7 +130,7 @@ final class BatchCommands {
 
     Result open(OpenProducer open) {
         return withProducers(open.logId(), (log, producers) -> {
-            Producer known = producers.get(open.producerId());
+            ProducerState known = producers.get(open.producerId());
             if (open.remove()) {
                 var before = known == null
                         ? new Result.Opened(0, 0)
@@ -147,7 +147,7 @@ final class BatchCommands {
                     return LogIndex.rejected(Reason.FENCED, message, log, current);
                 }
             }
-            Producer opened = producers.open(open.producerId(), open.epoch());
+            ProducerState opened = producers.open(open.producerId(), open.epoch());
             if (opened == null) {
                 String message = "log '" + log.name() + "' has " + Producers.MAX_OPENED
                         + " named producers, which is the maximum; remove those that are no longer used";
@@ -160,7 +160,7 @@ final class BatchCommands {
     Result resolve(ResolveProducer resolve) {
         return withProducers(resolve.logId(), (log, producers) -> {
             long records = producers.resolve(resolve.producerId(), resolve.epoch(), resolve.beganAt(), log.endOffset());
-            if (records == Producer.FORGOTTEN) {
+            if (records == ProducerState.FORGOTTEN) {
                 String message =
                         "log '%s' may have forgotten epoch %s of producer %016x; read the log to see what it appended"
                                 .formatted(log.name(), Integer.toUnsignedString(resolve.epoch()), resolve.producerId());

@@ -121,7 +121,7 @@ public record HeapLimit(long bytes) {
             if (item.producerId() != 0 && (item.sequence() == 0 || grow(Kind.PRODUCERS) != null)) {
                 int window = window(log, item.producerId());
                 Kind refused =
-                        window < 0 ? add(Kind.PRODUCERS) : window < Producer.WINDOW ? grow(Kind.PRODUCERS) : null;
+                        window < 0 ? add(Kind.PRODUCERS) : window < ProducerState.WINDOW ? grow(Kind.PRODUCERS) : null;
                 if (refused != null) {
                     return refused;
                 }
@@ -135,7 +135,7 @@ public record HeapLimit(long bytes) {
         /** Returns the number of batches that are remembered of a producer, or -1 if it is unknown. */
         private static int window(LogState log, long producerId) {
             return log.readProducers(producers -> {
-                Producer producer = producers.get(producerId);
+                ProducerState producer = producers.get(producerId);
                 return producer == null ? -1 : producer.window.size();
             });
         }

@@ -87,7 +87,7 @@ public final class IdleProducers {
     private static Due due(LogState log, Producers producers, long beforeMs) {
         boolean any = false;
         long idleBytes = 0;
-        for (Producer producer : producers.all()) {
+        for (ProducerState producer : producers.all()) {
             if (producer.isIdle(beforeMs, log.endOffset())) {
                 any = true;
                 idleBytes += producer.heapBytes();

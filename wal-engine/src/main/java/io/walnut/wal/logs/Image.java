@@ -161,7 +161,7 @@ final class Image {
                 version > 3
                         ? 2L * producers.all().size() + (idle ? 1 : 0)
                         : producers.all().size());
-        for (Producer producer : producers.all()) {
+        for (ProducerState producer : producers.all()) {
             write(out, producer, version);
         }
         if (version > 2 && !producers.isBlank()) {
@@ -234,20 +234,20 @@ final class Image {
         putVarint(out, batch.bytes());
     }
 
-    private static void write(DataOutputStream out, Producer producer, int version) throws IOException {
+    private static void write(DataOutputStream out, ProducerState producer, int version) throws IOException {
         out.writeLong(producer.id);
         out.writeInt(producer.epoch);
         putVarint(out, producer.nextSequence);
         if (version > 2) {
             putVarint(out, producer.appended + 1);
             putVarint(out, producer.ended.size());
-            for (Producer.Ended ended : producer.ended) {
+            for (ProducerState.Ended ended : producer.ended) {
                 out.writeInt(ended.epoch());
                 putVarint(out, ended.records() + 1);
             }
         }
         putVarint(out, producer.window.size());
-        for (Producer.Accepted batch : producer.window) {
+        for (ProducerState.Accepted batch : producer.window) {
             putVarint(out, batch.sequence());
             putVarint(out, batch.count());
             putVarint(out, batch.offset());
@@ -255,7 +255,7 @@ final class Image {
         }
         if (version > 3 && producer.window.isEmpty()) {
             putVarint(out, producer.seenMs + 1);
-            if (producer.seenMs != Producer.NOT_SEEN) {
+            if (producer.seenMs != ProducerState.NOT_SEEN) {
                 putVarint(out, producer.seenEndOffset);
             }
         }

@@ -250,20 +250,20 @@ final class ImageReader {
         }
         var producers = new Producers();
         for (long i = 0; i < count; i++) {
-            Producer producer = new Producer(in.i64(), in.i32());
+            ProducerState producer = new ProducerState(in.i64(), in.i32());
             long nextSequence = in.varint();
             long opened = version < 3 ? 0 : in.varint();
             producer.ended = version < 3 ? List.of() : readEnded(in, logId);
             long window = in.varint();
-            if (window < (version < 3 ? 1 : 0) || window > Producer.WINDOW) {
+            if (window < (version < 3 ? 1 : 0) || window > ProducerState.WINDOW) {
                 throw new MalformedException("image: log " + logId + ": a producer's window of " + window);
             }
             for (long j = 0; j < window; j++) {
-                producer.accept(new Producer.Accepted(in.varint(), (int) in.varint(), in.varint(), in.varint()));
+                producer.accept(new ProducerState.Accepted(in.varint(), (int) in.varint(), in.varint(), in.varint()));
             }
             if (version > 3 && window == 0) {
                 producer.seenMs = in.varint() - 1;
-                producer.seenEndOffset = producer.seenMs == Producer.NOT_SEEN ? 0 : in.varint();
+                producer.seenEndOffset = producer.seenMs == ProducerState.NOT_SEEN ? 0 : in.varint();
             }
             producer.nextSequence = nextSequence;
             producer.appended = opened - 1;
@@ -277,16 +277,17 @@ final class ImageReader {
         return producers;
     }
 
-    private static List<Producer.Ended> readEnded(ImageInput in, long logId) throws IOException, MalformedException {
+    private static List<ProducerState.Ended> readEnded(ImageInput in, long logId)
+            throws IOException, MalformedException {
         long count = in.varint();
-        if (count < 0 || count > Producer.EPOCHS + 1) {
+        if (count < 0 || count > ProducerState.EPOCHS + 1) {
             throw new MalformedException("image: log " + logId + ": a producer with " + count + " earlier epochs");
         }
-        List<Producer.Ended> ended = new ArrayList<>();
+        List<ProducerState.Ended> ended = new ArrayList<>();
         for (long i = 0; i < count; i++) {
-            ended.add(new Producer.Ended(in.i32(), in.varint() - 1));
+            ended.add(new ProducerState.Ended(in.i32(), in.varint() - 1));
         }
-        return ended.equals(Producer.ZERO_FORGOTTEN) ? Producer.ZERO_FORGOTTEN : List.copyOf(ended);
+        return ended.equals(ProducerState.ZERO_FORGOTTEN) ? ProducerState.ZERO_FORGOTTEN : List.copyOf(ended);
     }
 
     private static LogDetails readExtras(ImageInput in, LogInfo info, Map<String, CursorState> cursors, int version)

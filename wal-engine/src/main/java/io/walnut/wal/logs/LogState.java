@@ -214,7 +214,7 @@ final class LogState extends BatchIndex {
     /** Returns the outcome of an append that is not the next one of its producer, or null if it is. */
     private @Nullable AppendOutcome checkSequence(AppendItem item) {
         Producers known = producers();
-        Producer producer = known.get(item.producerId());
+        ProducerState producer = known.get(item.producerId());
         int epochs = producer == null ? 1 : Integer.compareUnsigned(item.producerEpoch(), producer.epoch);
         if (producer != null && epochs < 0) {
             return notAppended(
@@ -239,7 +239,7 @@ final class LogState extends BatchIndex {
             return null;
         }
         if (producer != null && item.sequence() < expected) {
-            Producer.Accepted first = producer.find(item.sequence(), item.count());
+            ProducerState.Accepted first = producer.find(item.sequence(), item.count());
             if (first != null) {
                 return new Appended(first.offset(), first.offset() + first.count(), first.timestampMs(), true);
             }

@@ -26,7 +26,7 @@ final class Producers {
     /** The heap that this object and its empty map take. */
     private static final int EMPTY_BYTES = 128;
 
-    private final SequencedMap<Long, Producer> byId = new LinkedHashMap<>(2);
+    private final SequencedMap<Long, ProducerState> byId = new LinkedHashMap<>(2);
     private int opened;
 
     /** Invariant: a producer changes its size only between {@link #take} and {@link #put}. */
@@ -42,23 +42,23 @@ final class Producers {
     int idleEpoch;
 
     @Nullable
-    Producer get(long id) {
+    ProducerState get(long id) {
         return byId.get(id);
     }
 
     /** Adds a producer from an image. */
-    void restore(Producer producer) {
+    void restore(ProducerState producer) {
         put(producer);
         opened += producer.isOpened() ? 1 : 0;
     }
 
-    private @Nullable Producer take(long id) {
-        Producer producer = byId.remove(id);
+    private @Nullable ProducerState take(long id) {
+        ProducerState producer = byId.remove(id);
         heapBytes -= producer == null ? 0 : producer.heapBytes();
         return producer;
     }
 
-    private void put(Producer producer) {
+    private void put(ProducerState producer) {
         byId.put(producer.id, producer);
         heapBytes += producer.heapBytes();
     }
@@ -73,19 +73,19 @@ final class Producers {
     }
 
     void remember(AppendItem item, long offset, long timestampMs) {
-        Producer known = take(item.producerId());
-        Producer producer = known != null ? known : create(item.producerId(), item.producerEpoch());
+        ProducerState known = take(item.producerId());
+        ProducerState producer = known != null ? known : create(item.producerId(), item.producerEpoch());
         if (Integer.compareUnsigned(item.producerEpoch(), producer.epoch) > 0) {
             producer.startEpoch(item.producerEpoch());
         }
-        producer.accept(new Producer.Accepted(item.sequence(), item.count(), offset, timestampMs));
+        producer.accept(new ProducerState.Accepted(item.sequence(), item.count(), offset, timestampMs));
         put(producer);
         forgetOldest(offset + item.count());
     }
 
     /** Creates a producer that may have been here before. */
-    private Producer create(long id, int epoch) {
-        Producer producer = new Producer(id, epoch);
+    private ProducerState create(long id, int epoch) {
+        ProducerState producer = new ProducerState(id, epoch);
         if (forgottenBelow > 0) {
             producer.forgetEpochsBelow(epoch);
         } else if (idleBelow > 0) {
@@ -94,13 +94,13 @@ final class Producers {
         return producer;
     }
 
-    /** Ends an epoch unless it is over, and returns the number of its records, or {@link Producer#FORGOTTEN}. */
+    /** Ends an epoch unless it is over, and returns the number of its records, or {@link ProducerState#FORGOTTEN}. */
     long resolve(long id, int epoch, long beganAt, long endOffset) {
-        Producer known = take(id);
+        ProducerState known = take(id);
         if (known == null && mayHaveForgotten(epoch, beganAt)) {
-            return Producer.FORGOTTEN;
+            return ProducerState.FORGOTTEN;
         }
-        Producer producer = known != null ? known : create(id, epoch);
+        ProducerState producer = known != null ? known : create(id, epoch);
         if (Integer.compareUnsigned(producer.epoch, epoch) <= 0) {
             producer.startEpoch(epoch + 1);
         }
@@ -111,10 +111,10 @@ final class Producers {
 
     private void forgetOldest(long endOffset) {
         if (byId.size() - opened > MAX) {
-            for (Producer oldest : byId.values()) {
+            for (ProducerState oldest : byId.values()) {
                 if (!oldest.isOpened()) {
-                    Producer _ = take(oldest.id);
-                    Producer.Accepted last = oldest.window.peekLast();
+                    ProducerState _ = take(oldest.id);
+                    ProducerState.Accepted last = oldest.window.peekLast();
                     forgottenBelow = Math.max(forgottenBelow, last == null ? endOffset : last.offset() + 1);
                     return;
                 }
@@ -127,9 +127,9 @@ final class Producers {
      * ended has no batch with a time, so it counts as used when this method first sees it.
      */
     void forgetIdle(long beforeMs, long nowMs, long endOffset) {
-        for (Producer producer : List.copyOf(byId.values())) {
+        for (ProducerState producer : List.copyOf(byId.values())) {
             if (producer.isIdle(beforeMs, endOffset)) {
-                Producer _ = take(producer.id);
+                ProducerState _ = take(producer.id);
                 idleBelow = Math.max(idleBelow, producer.lastOffset() + 1);
                 if (Integer.compareUnsigned(producer.epoch, idleEpoch) > 0) {
                     idleEpoch = producer.epoch;
@@ -143,13 +143,13 @@ final class Producers {
 
     /** Begins an epoch (0: the next) of a producer, which is kept from now on. Returns null if there are too many of these. */
     @Nullable
-    Producer open(long id, int epoch) {
-        Producer known = byId.get(id);
+    ProducerState open(long id, int epoch) {
+        ProducerState known = byId.get(id);
         if (opened == MAX_OPENED && (known == null || !known.isOpened())) {
             return null;
         }
-        Producer _ = take(id);
-        Producer producer = known == null ? create(id, 0) : known;
+        ProducerState _ = take(id);
+        ProducerState producer = known == null ? create(id, 0) : known;
         if (!producer.isOpened()) {
             producer.appended = producer.nextSequence;
             opened++;
@@ -161,10 +161,10 @@ final class Producers {
 
     /** Ends the epoch of a producer that was opened. It stays fenced until it is forgotten like any other. */
     void remove(long id, long endOffset) {
-        Producer known = byId.get(id);
+        ProducerState known = byId.get(id);
         if (known != null && known.isOpened()) {
-            Producer _ = take(id);
-            known.appended = Producer.NOT_OPENED;
+            ProducerState _ = take(id);
+            known.appended = ProducerState.NOT_OPENED;
             known.startEpoch(known.epoch + 1);
             put(known);
             opened--;
@@ -175,14 +175,14 @@ final class Producers {
     /** Images of the state in version 1 do not say what was forgotten, so all replicas begin version 2 with the same safe values. */
     void upgrade(long endOffset) {
         forgottenBelow = byId.size() < MAX ? 0 : endOffset;
-        for (Producer producer : List.copyOf(byId.values())) {
-            Producer _ = take(producer.id);
+        for (ProducerState producer : List.copyOf(byId.values())) {
+            ProducerState _ = take(producer.id);
             producer.forgetEpochsBelow(producer.epoch);
             put(producer);
         }
     }
 
-    Collection<Producer> all() {
+    Collection<ProducerState> all() {
         return Collections.unmodifiableCollection(byId.values());
     }
 

@@ -185,7 +185,7 @@ final class ImageFiles {
      * @param dependencies called before the image gets its name, so that it has no commands that the WAL can still lose
      * @throws WalStorageFullException if there is no room for it; the existing images are kept
      */
-    long write(Applier applier, Dependencies dependencies) throws WalException {
+    long write(StoreApplier applier, Dependencies dependencies) throws WalException {
         String what = "save an image of the named logs in " + storage.describe() + "; the existing images are kept: ";
         try {
             return replaceOldest(applier, dependencies);
@@ -212,12 +212,12 @@ final class ImageFiles {
         }
     }
 
-    private long replaceOldest(Applier applier, Dependencies dependencies) throws IOException {
+    private long replaceOldest(StoreApplier applier, Dependencies dependencies) throws IOException {
         if (storage.exists(TEMPORARY)) {
             storage.delete(TEMPORARY);
         }
         long bytes;
-        Applier.Captured captured = applier.capture();
+        StoreApplier.Captured captured = applier.capture();
         long nextLsn = captured.nextLsn();
         try (ImageCapture image = captured.image()) {
             try (StorageFile file = storage.create(TEMPORARY)) {

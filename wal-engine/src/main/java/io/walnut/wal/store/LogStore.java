@@ -44,9 +44,9 @@ public final class LogStore implements AutoCloseable {
     private final Wal wal;
     private final LogStoreOptions options;
     private final LogIndex index;
-    private final Applier applier;
+    private final StoreApplier applier;
     private final boolean syncsEach;
-    private final Upkeep upkeep;
+    private final StoreRetention upkeep;
 
     private final ReentrantLock order = new ReentrantLock(); // held while a command gets its LSN and becomes pending
     private volatile boolean closed;
@@ -56,15 +56,15 @@ public final class LogStore implements AutoCloseable {
             ImageFiles images,
             LogStoreOptions options,
             LogIndex index,
-            IndexUpkeep indexFiles,
+            StoreIndexMaintenance indexFiles,
             long nextLsn,
             long imageLsn) {
         this.wal = wal;
         this.options = options;
         this.index = index;
-        this.applier = new Applier(index, nextLsn);
+        this.applier = new StoreApplier(index, nextLsn);
         this.syncsEach = options.wal().durability() instanceof Durability.Sync;
-        this.upkeep = new Upkeep(this, wal, images, index, indexFiles, applier, options, imageLsn);
+        this.upkeep = new StoreRetention(this, wal, images, index, indexFiles, applier, options, imageLsn);
     }
 
     /** Opens or creates the store in a directory of the file system. */

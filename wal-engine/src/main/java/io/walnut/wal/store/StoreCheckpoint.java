@@ -37,7 +37,7 @@ final class StoreCheckpoint {
      * @param applier has the index; the caller ensures that no records are trimmed meanwhile
      * @param target appears only when the whole copy is durable
      */
-    static void make(Wal wal, Applier applier, Path target) throws IOException {
+    static void make(Wal wal, StoreApplier applier, Path target) throws IOException {
         Path absolute = target.toAbsolutePath();
         Path making = absolute.resolveSibling(absolute.getFileName() + ".making");
         if (Files.exists(absolute)) {
@@ -57,7 +57,7 @@ final class StoreCheckpoint {
         }
     }
 
-    private static void fill(Path directory, Path links, Wal wal, Applier applier) throws IOException {
+    private static void fill(Path directory, Path links, Wal wal, StoreApplier applier) throws IOException {
         Storage storage = FileChannelStorage.at(directory);
         // Not the options of the store, whose observer must not be notified of the copy. Small sizes, because nothing
         // is appended.

@@ -32,7 +32,7 @@ final class StoreOpening {
                 throw new IndexLostException(explainLoss(wal, images, image, storage.describe()));
             }
             LogIndex index = image.map(ImageFiles.Loaded::index).orElseGet(LogIndex::new);
-            IndexUpkeep indexFiles = new IndexUpkeep(index, storage, images, options);
+            StoreIndexMaintenance indexFiles = new StoreIndexMaintenance(index, storage, images, options);
             try {
                 replay(wal, index, indexFiles, imageLsn, storage.describe());
                 LogStore store = new LogStore(wal, images, options, index, indexFiles, wal.endLsn(), imageLsn);
@@ -79,7 +79,7 @@ final class StoreOpening {
                 : truncated + "No image fits the rest of the WAL: restore the directory from a copy";
     }
 
-    private static void replay(Wal wal, LogIndex index, IndexUpkeep indexFiles, long fromLsn, String where)
+    private static void replay(Wal wal, LogIndex index, StoreIndexMaintenance indexFiles, long fromLsn, String where)
             throws IOException {
         long start = System.nanoTime();
         try (Cursor cursor = wal.cursor(fromLsn)) {

@@ -30,7 +30,7 @@ class HeapLimitTest {
         apply(new Command.Upgrade(LogIndex.SETTINGS_VERSION));
         apply(new Command.Configure(1, "a", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
         apply(new Command.Create(1, "plain"));
-        for (int i = 0; i < Producer.WINDOW; i++) {
+        for (int i = 0; i < ProducerState.WINDOW; i++) {
             apply(append(BUSY, 10L * i));
             apply(compact(4L * i, 4L * i + 1));
         }

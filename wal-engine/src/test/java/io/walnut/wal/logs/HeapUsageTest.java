@@ -61,7 +61,7 @@ class HeapUsageTest {
         int count = 20_000;
         measure("producer with one batch", count, i -> append(1 + i % 10, 1000 + i, 0, 1));
         measure("its next 31 batches", count, i -> {
-            for (int sequence = 1; sequence < Producer.WINDOW; sequence++) {
+            for (int sequence = 1; sequence < ProducerState.WINDOW; sequence++) {
                 append(1 + i % 10, 1000 + i, sequence, 1);
             }
         });

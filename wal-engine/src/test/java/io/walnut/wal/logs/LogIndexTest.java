@@ -246,7 +246,7 @@ class LogIndexTest {
     @Test
     void aRetryOlderThanTheWindowIsRefusedNotAppendedAgain() {
         LogInfo a = create("a");
-        for (int i = 0; i <= Producer.WINDOW; i++) {
+        for (int i = 0; i <= ProducerState.WINDOW; i++) {
             append(5000, item(a, 1, 7, 0, i));
         }
 

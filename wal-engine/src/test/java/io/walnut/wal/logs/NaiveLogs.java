@@ -364,7 +364,7 @@ final class NaiveLogs {
             log.writers.put(producer, writer);
         }
         return epoch <= writer.unknownUpTo
-                        || writer.recordsByEpoch.subMap(epoch, writer.epoch).size() > Producer.EPOCHS
+                        || writer.recordsByEpoch.subMap(epoch, writer.epoch).size() > ProducerState.EPOCHS
                 ? rejected(Reason.OUT_OF_SEQUENCE, log, 0)
                 : new Result.Opened(epoch, writer.recordsByEpoch.getOrDefault(epoch, 0L));
     }

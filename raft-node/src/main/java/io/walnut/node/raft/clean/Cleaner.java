@@ -1,7 +1,7 @@
 package io.walnut.node.raft.clean;
 
 import io.walnut.node.raft.clean.SegmentUsage.MostlyDead;
-import io.walnut.node.raft.log.CatchingUp;
+import io.walnut.node.raft.storage.FollowerRetention;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;
@@ -159,7 +159,7 @@ public final class Cleaner {
                 .mapToLong(CommitInfoProto::getCommitIndex)
                 .min()
                 .orElse(applied);
-        return Math.clamp(everywhere, applied - CatchingUp.PRESERVED_ENTRIES, applied);
+        return Math.clamp(everywhere, applied - FollowerRetention.PRESERVED_ENTRIES, applied);
     }
 
     private List<Run> plan(List<MostlyDead> segments) {

@@ -1,11 +1,11 @@
 package io.walnut.node.raft.clean;
 
-import io.walnut.node.raft.log.Damage;
-import io.walnut.node.raft.log.StoredEntries;
-import io.walnut.node.raft.log.TermHistory;
-import io.walnut.node.raft.log.WalRaftLog;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.StoredEntries;
+import io.walnut.node.raft.storage.TermHistory;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.Wal;
 import java.io.IOException;
 import java.nio.file.Path;

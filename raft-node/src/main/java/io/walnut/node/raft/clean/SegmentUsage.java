@@ -1,8 +1,8 @@
 package io.walnut.node.raft.clean;
 
-import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.Wal;

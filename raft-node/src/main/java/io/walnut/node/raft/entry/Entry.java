@@ -13,7 +13,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A serialized {@code LogEntryProto}, as the WAL stores it and the sockets carry it. Its bytes are valid while its {@link Memory} has a
+ * A serialized {@code LogEntryProto}, as the WAL stores it and the sockets carry it. Its bytes are valid while its {@link RefCount} has a
  * holder. A method that is passed an entry borrows it until it returns; one that returns an entry makes the caller a holder. Ratis
  * never says when it drops an object, so it gets only what {@link #parse} returns. Thread-safe.
  */
@@ -22,14 +22,14 @@ public final class Entry implements AutoCloseable {
     private final long index;
     private final LogEntryBodyCase kind;
     private final ByteBuffer bytes;
-    private final Memory memory;
+    private final RefCount memory;
     private final @Nullable LogEntryProto source;
 
-    private Entry(ByteBuffer bytes, Memory memory, @Nullable LogEntryProto source) {
+    private Entry(ByteBuffer bytes, RefCount memory, @Nullable LogEntryProto source) {
         long foundTerm = 0;
         long foundIndex = 0;
         LogEntryBodyCase foundKind = LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
-        for (Fields field = new Fields(bytes); field.next(); ) {
+        for (ProtoFieldScanner field = new ProtoFieldScanner(bytes); field.next(); ) {
             switch (field.number()) {
                 case LogEntryProto.TERM_FIELD_NUMBER -> foundTerm = field.value();
                 case LogEntryProto.INDEX_FIELD_NUMBER -> foundIndex = field.value();
@@ -52,7 +52,7 @@ public final class Entry implements AutoCloseable {
      *
      * @throws IllegalArgumentException if the bytes are no Protobuf message
      */
-    public static Entry at(ByteBuffer bytes, Memory memory) {
+    public static Entry at(ByteBuffer bytes, RefCount memory) {
         return new Entry(bytes, memory, null);
     }
 
@@ -68,7 +68,7 @@ public final class Entry implements AutoCloseable {
             buffer.release();
             throw new UncheckedIOException("entry " + entry.getIndex() + " does not have its serialized size", e);
         }
-        return new Entry(buffer.nioBuffer(0, size), Memory.of(buffer), entry);
+        return new Entry(buffer.nioBuffer(0, size), RefCount.of(buffer), entry);
     }
 
     public long term() {
@@ -116,7 +116,7 @@ public final class Entry implements AutoCloseable {
     }
 
     private Entry copy() {
-        return new Entry(ByteBuffer.allocate(size()).put(bytes()).flip(), new Memory(() -> {}), source);
+        return new Entry(ByteBuffer.allocate(size()).put(bytes()).flip(), new RefCount(() -> {}), source);
     }
 
     /** Adds a holder. Returns false if the last one has released the entry. */

@@ -23,7 +23,7 @@ public final class AlarmRules {
             boolean votes,
             boolean answers,
             long matchIndex,
-            @Nullable Vitals vitals) {}
+            @Nullable HealthReport vitals) {}
 
     private record Commit(long nanos, long index) {}
 
@@ -65,7 +65,7 @@ public final class AlarmRules {
         boolean lags = member.matchIndex < expected.index
                 && (nowNanos - expected.nanos >= BEHIND_NANOS || board.has(member.node, Alarm.Kind.LAGGING));
         int bits = lags ? Alarm.Kind.LAGGING.bit() : 0;
-        Vitals vitals = member.vitals;
+        HealthReport vitals = member.vitals;
         if (vitals == null) {
             return bits;
         }
@@ -85,7 +85,7 @@ public final class AlarmRules {
 
     /** If a member's syncs are slow, and healthy voters with much faster ones are a majority, returns those. Otherwise returns none. */
     public static List<String> muchFaster(Reading member, List<Reading> members) {
-        Vitals slow = member.vitals;
+        HealthReport slow = member.vitals;
         if (slow == null || !slow.slowSyncs()) {
             return List.of();
         }

@@ -5,7 +5,7 @@ import io.walnut.wal.WalObserver;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 
-/** Watches how long the syncs of the WAL take, and passes all events on. {@link DiskPace} covers syncs that do not end. Thread-safe. */
+/** Watches how long the syncs of the WAL take, and passes all events on. {@link SlowDiskDetector} covers syncs that do not end. Thread-safe. */
 public final class SyncTimes extends ForwardingObserver {
     private static final long SLOW_NANOS = Duration.ofMillis(40).toNanos();
     private static final long SLOW_FOR_NANOS = Duration.ofSeconds(3).toNanos();
@@ -37,7 +37,7 @@ public final class SyncTimes extends ForwardingObserver {
             firstSlowNanos = now - nanos;
         }
         if (inARow >= SLOW_IN_A_ROW && now - firstSlowNanos >= SLOW_FOR_NANOS) {
-            healthyAtNanos = now + DiskPace.HEALTHY_AFTER.toNanos();
+            healthyAtNanos = now + SlowDiskDetector.HEALTHY_AFTER.toNanos();
         }
     }
 

@@ -1,11 +1,11 @@
 package io.walnut.node.raft.members;
 
-import io.walnut.node.door.Warnings;
+import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.GroupKind;
-import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.VoteStore;
 import java.io.IOException;
@@ -34,12 +34,12 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
  */
 final class DirectoryGuard implements PeerCall.Interceptor, Roster {
     private final MemberView view;
-    private final Search search;
-    private final PromiseKeeper promises;
+    private final PeerDiscovery search;
+    private final LostEntryDetector promises;
     private final EmptyVoters promoted;
     private final Path directory;
     private final Consumer<Throwable> onForeign;
-    private final Warnings warnings = new Warnings(DirectoryGuard.class);
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(DirectoryGuard.class);
 
     /** Whether this member started without a log or without its latest term, and has neither led nor followed since. */
     private volatile boolean blank;
@@ -48,8 +48,8 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
 
     DirectoryGuard(
             MemberView view,
-            Search search,
-            PromiseKeeper promises,
+            PeerDiscovery search,
+            LostEntryDetector promises,
             EmptyVoters promoted,
             Path directory,
             Consumer<Throwable> onForeign) {
@@ -71,7 +71,8 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
         boolean empty = last.getIndex() < 0;
         boolean listsOthers = !view.file.ids().equals(List.of(view.self));
         // A member that catches up passes through old configurations, in which it may have been alone.
-        boolean alone = view.isOnlyVoter() && !((listsOthers || view.joins) && PromiseKeeper.hasForfeited(directory));
+        boolean alone =
+                view.isOnlyVoter() && !((listsOthers || view.joins) && LostEntryDetector.hasForfeited(directory));
         if (alone && listsOthers && view.own().solitary()) {
             throw new StartRefusedException(
                     StartRefusedException.Reason.OTHER_HISTORY,
@@ -86,11 +87,12 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
                 throw new StartRefusedException(StartRefusedException.Reason.VOTE_MISMATCH, directory, found);
             }
             warnings.warn(directory + ": " + found);
-            PromiseKeeper.forfeitVote(directory);
+            LostEntryDetector.forfeitVote(directory);
             division.getRaftLog().persistMetadata(VoteStore.unknownVote(last.getTerm()));
         }
         blank = empty
-                || (VoteStore.isUnknown(division.getRaftLog().loadMetadata()) && PromiseKeeper.hasForfeited(directory));
+                || (VoteStore.isUnknown(division.getRaftLog().loadMetadata())
+                        && LostEntryDetector.hasForfeited(directory));
         promises.standOnlyIf(() -> view.own().voters().contains(view.self));
         promises.abstainWhile(() -> empty && blank && !mayFound()
                 ? Optional.of(
@@ -158,12 +160,12 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
         return request.getCommitInfosCount() > 0;
     }
 
-    private SenderNote note() {
+    private SenderFields note() {
         if (view.division().getInfo().isLeader()) {
             blank = false;
         }
         MemberList own = view.own();
-        return new SenderNote(
+        return new SenderFields(
                 own.history(),
                 !view.history().isEmpty(),
                 view.committed() < 0 || promoted.count(),
@@ -198,7 +200,7 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
 
     private CompletableFuture<? extends MessageLite> vote(
             PeerCall call, RequestVoteRequestProto request, PeerCall.Handler next) throws IOException {
-        SenderNote candidate = SenderNote.of(request.getServerRequest());
+        SenderFields candidate = SenderFields.of(request.getServerRequest());
         if (view.isForeign(candidate.history())) {
             throw foreign(call, candidate);
         }
@@ -210,7 +212,7 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
 
     private CompletableFuture<? extends MessageLite> follow(
             PeerCall call, AppendEntriesRequestProto request, PeerCall.Handler next) throws IOException {
-        SenderNote leader = SenderNote.of(request.getServerRequest());
+        SenderFields leader = SenderFields.of(request.getServerRequest());
         if (view.isForeign(leader.history())) {
             if (leader.firm()
                     && (view.isOnlyVoter() || (!hasFollowed && view.leader().isEmpty()))) {
@@ -251,7 +253,7 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
                         });
     }
 
-    private boolean isFounder(String leader, long term, SenderNote note) throws IOException {
+    private boolean isFounder(String leader, long term, SenderFields note) throws IOException {
         RaftStorageMetadata vote;
         synchronized (view.division()) {
             vote = view.division().getRaftLog().loadMetadata();
@@ -260,7 +262,7 @@ final class DirectoryGuard implements PeerCall.Interceptor, Roster {
                 || (vote.getTerm() == term && vote.getVotedFor().toString().equals(leader));
     }
 
-    private IOException foreign(PeerCall call, SenderNote sender) {
+    private IOException foreign(PeerCall call, SenderFields sender) {
         String reason = "node=" + view.self + ": refused a request of node " + call.from()
                 + ", whose data directory holds another history";
         if (sender.firm()) {

@@ -6,8 +6,8 @@ import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.EmptyVoters;
-import io.walnut.node.raft.vote.PromiseKeeper;
-import io.walnut.node.security.Guard;
+import io.walnut.node.raft.vote.LostEntryDetector;
+import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -41,12 +41,12 @@ public final class Membership {
                     + " restart it with cluster.join=always";
 
     private final MemberView view;
-    private final Search search;
+    private final PeerDiscovery search;
     private final DirectoryGuard guard;
 
     private volatile Supplier<Optional<String>> health = () -> Optional.of("it is starting");
     private volatile IntSupplier damagedPlaces = () -> 0;
-    private volatile @Nullable Orders orders;
+    private volatile @Nullable MembershipChanges orders;
 
     // Owned by the thread that calls look().
     private Map<String, String> addresses = Map.of();
@@ -58,11 +58,11 @@ public final class Membership {
             List<Peer> peers,
             Seeds seeds,
             Path groupDirectory,
-            PromiseKeeper promises,
+            LostEntryDetector promises,
             EmptyVoters promoted,
             Consumer<Throwable> onForeign) {
         this.view = new MemberView(self, peers, seeds);
-        this.search = new Search(view);
+        this.search = new PeerDiscovery(view);
         this.guard = new DirectoryGuard(view, search, promises, promoted, groupDirectory, onForeign);
     }
 
@@ -114,7 +114,7 @@ public final class Membership {
         return view.own().history();
     }
 
-    public Orders orders() {
+    public MembershipChanges orders() {
         return Objects.requireNonNull(orders);
     }
 
@@ -129,19 +129,21 @@ public final class Membership {
         return guard;
     }
 
-    public List<PeerCall.Interceptor> interceptors(Guard security) {
+    public List<PeerCall.Interceptor> interceptors(AccessControl security) {
         return List.of(
-                new Newcomers(view, security), PeerRequests.serve(Report.REQUEST, (_, _) -> report().encode()), guard);
+                new UnknownPeerFilter(view, security),
+                PeerRequests.serve(MembershipReport.REQUEST, (_, _) -> report().encode()),
+                guard);
     }
 
     /** From now on, the group decides which nodes may connect to the peer port. */
-    public void attach(RaftServer.Division division, Guard security) {
+    public void attach(RaftServer.Division division, AccessControl security) {
         view.attach(division);
-        security.admit(view::contacts, new Newcomers(view, security)::mayConnect);
+        security.admit(view::contacts, new UnknownPeerFilter(view, security)::mayConnect);
     }
 
     /**
-     * To be called when the log is open, before the {@link PromiseKeeper} is.
+     * To be called when the log is open, before the {@link LostEntryDetector} is.
      *
      * @return whether there is no other voter that could send lost entries again
      * @throws StartRefusedException if the directory cannot be trusted
@@ -161,7 +163,7 @@ public final class Membership {
         MemberSeam.follow(view.division());
         health = trouble;
         damagedPlaces = damage;
-        orders = new Orders(view, this::report, transfer);
+        orders = new MembershipChanges(view, this::report, transfer);
     }
 
     /** To be called at once, and then every second. Sends nothing while the members and their leader stay the same. */
@@ -197,9 +199,9 @@ public final class Membership {
         addresses = now;
     }
 
-    private Report report() {
+    private MembershipReport report() {
         boolean founded = view.committed() >= 0; // first, so that the configuration is one of the log then
-        return new Report(
+        return new MembershipReport(
                 view.division().getRaftConf(),
                 founded,
                 damagedPlaces.getAsInt() > 0,

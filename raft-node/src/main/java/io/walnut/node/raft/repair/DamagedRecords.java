@@ -1,6 +1,6 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.repair.StorageKeeper.Place;
+import io.walnut.node.raft.repair.StorageMaintenance.Place;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogIndex;

@@ -1,12 +1,12 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.log.Damage;
-import io.walnut.node.raft.log.DroppedSegments;
-import io.walnut.node.raft.log.SnapshotFit;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.DroppedSegments;
+import io.walnut.node.raft.storage.SnapshotFit;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
@@ -98,7 +98,7 @@ public final class DamagedStart {
                 return salvaged();
             }
             if (report.segments().stream().anyMatch(DamagedStart::hidesTheEnd)) {
-                PromiseKeeper.forfeitVote(group);
+                LostEntryDetector.forfeitVote(group);
             }
             return Wal.open(
                     directory,
@@ -122,7 +122,7 @@ public final class DamagedStart {
             }
             SnapshotFit fit = snapshot == null ? SnapshotFit.CONTINUES : SnapshotFit.of(wal, snapshot);
             if (fit == SnapshotFit.UNKNOWN) {
-                PromiseKeeper.forfeitVote(group);
+                LostEntryDetector.forfeitVote(group);
             }
             if (fit != SnapshotFit.CONTINUES) {
                 snapshots.adoptInto(wal);
@@ -137,7 +137,7 @@ public final class DamagedStart {
     }
 
     private void setAllAside(WalCorruptException why) throws IOException {
-        PromiseKeeper.forfeitVote(group);
+        LostEntryDetector.forfeitVote(group);
         Path evidence = Files.createTempDirectory(group, "damaged-");
         LOG.error(
                 "the log cannot be repaired in place and is moved to {}; the leader sends everything again: {}",

@@ -72,7 +72,8 @@ final class IndexRepair {
         } catch (MalformedException e) {
             throw new IOException(e.getMessage(), e);
         }
-        Offer.requireHistory(store, StandardCharsets.UTF_8.decode(source).toString());
+        RepairResponse.requireHistory(
+                store, StandardCharsets.UTF_8.decode(source).toString());
         long applied = store.applied();
         if (applied < request.toLsn() - 1 || !(store.state() instanceof LogsState logs)) {
             throw new IOException(

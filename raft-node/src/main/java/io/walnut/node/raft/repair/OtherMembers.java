@@ -64,7 +64,7 @@ final class OtherMembers {
 
     /** Returns null if the member gives no usable answer in time. */
     @Nullable
-    Offer ask(String id, long from, long to) {
+    RepairResponse ask(String id, long from, long to) {
         return await(id, call(id, from, to, FOR_ENTRIES));
     }
 
@@ -113,14 +113,14 @@ final class OtherMembers {
     }
 
     private CompletableFuture<ByteString> call(String id, long from, long to, Duration limit) {
-        return PeerRequests.call(division, id, Offer.NAME, Offer.request(from, to, history.get()))
+        return PeerRequests.call(division, id, RepairResponse.NAME, RepairResponse.request(from, to, history.get()))
                 .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    private @Nullable Offer await(String id, CompletableFuture<ByteString> call) {
+    private @Nullable RepairResponse await(String id, CompletableFuture<ByteString> call) {
         try {
             if (CompletableFuture.anyOf(stopped, call).join() instanceof ByteString answer) {
-                return Offer.decode(answer);
+                return RepairResponse.decode(answer);
             }
         } catch (IOException | RuntimeException e) {
             LOG.debug("node={} gets no entries from {}", division.getId(), id, e);

@@ -2,9 +2,9 @@ package io.walnut.node.raft.repair;
 
 import io.walnut.node.raft.clean.LiveEntries;
 import io.walnut.node.raft.clean.MemberStore;
-import io.walnut.node.raft.log.Damage;
-import io.walnut.node.raft.log.EntryTag;
-import io.walnut.node.raft.log.StoredEntries;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.EntryTag;
+import io.walnut.node.raft.storage.StoredEntries;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.SealedFiles.Part;
@@ -124,7 +124,7 @@ final class RepairRound {
     private void repair(Part part) throws IOException {
         LsnRange lsns = part.lsns();
         OffsetRanges suspects = damage.entries().within(lsns.from(), lsns.to());
-        Fetch fetch = new Fetch(store, others, silent);
+        EntryFetcher fetch = new EntryFetcher(store, others, silent);
         var missing = new OffsetRanges.Builder();
         var nowhere = new OffsetRanges.Builder();
         long gaps = 0;
@@ -181,7 +181,7 @@ final class RepairRound {
         }
     }
 
-    private boolean countsAsLost(Fetch fetch, long index) {
+    private boolean countsAsLost(EntryFetcher fetch, long index) {
         if (index < floor) {
             // A member that falls silent does not end the alarm.
             return fetch.isLost(index) || lostBefore.skip(index) > index;
@@ -196,7 +196,7 @@ final class RepairRound {
     }
 
     /** Returns a copy of the entry, the mark of its accepted loss, or null. */
-    private @Nullable WalRecord substitute(Fetch fetch, long index) {
+    private @Nullable WalRecord substitute(EntryFetcher fetch, long index) {
         WalRecord copy = fetch.get(index);
         return copy == null
                         && index < floor
@@ -210,7 +210,7 @@ final class RepairRound {
     private final class Rewrite implements SealedFiles.Source {
         private final LsnRange lsns;
         private final boolean damaged;
-        private final Fetch fetch = new Fetch(store, others, silent);
+        private final EntryFetcher fetch = new EntryFetcher(store, others, silent);
         private final OffsetRanges.Builder missing = new OffsetRanges.Builder();
         private final List<WalRecord> configurations = new ArrayList<>();
         private long fetched;

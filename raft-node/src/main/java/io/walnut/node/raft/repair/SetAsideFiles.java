@@ -1,6 +1,6 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.log.DroppedSegments;
+import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.tool.SegmentFile;

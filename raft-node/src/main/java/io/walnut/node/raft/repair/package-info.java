@@ -1,4 +1,4 @@
-/** Finds damage in a member's files and repairs it from the other members. Start at {@code StorageKeeper}. See ADR 30. */
+/** Finds damage in a member's files and repairs it from the other members. Start at {@code StorageMaintenance}. See ADR 30. */
 @NullMarked
 package io.walnut.node.raft.repair;
 

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.snapshot;
 
-import io.walnut.node.raft.log.EntryBytes;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Checkpoint;
 import io.walnut.wal.Wal;

@@ -2,7 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
-import io.walnut.node.door.LowPriority;
+import io.walnut.node.net.LowPriority;
 import io.walnut.wal.io.PastCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.walnut.node.raft.snapshot;
 
-import io.walnut.node.raft.log.DroppedSegments;
-import io.walnut.node.raft.log.SnapshotSource;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.storage.DroppedSegments;
+import io.walnut.node.raft.storage.SnapshotSource;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;

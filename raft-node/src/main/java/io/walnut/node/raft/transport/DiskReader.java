@@ -1,8 +1,8 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.door.Warnings;
+import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.WalRaftLog;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +25,7 @@ final class DiskReader {
     private static final int REQUEST_ENTRIES = 4096;
 
     private final FollowerAppender appender;
-    private final Warnings warnings = new Warnings(DiskReader.class);
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(DiskReader.class);
 
     sealed interface Next {}
 

@@ -176,7 +176,7 @@ final class EntryStream {
         AppendEntriesRequestProto request = appender.request(previous, batch.size(), probing);
         if (appender.log != null) {
             long first = follower.getNextIndex();
-            request = TraceNote.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
+            request = TraceFields.addTo(request, appender.log.traces().traceparents(first, first + batch.size() - 1));
         }
         CodeInjectionForTesting.execute(BEFORE_SEND, appender.getServer().getId(), follower.getId(), request, batch);
         previous = batch.isEmpty() ? previous : batch.getLast().termIndex();

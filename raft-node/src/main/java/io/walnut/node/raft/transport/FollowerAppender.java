@@ -1,6 +1,6 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.WalRaftLog;
 import java.util.Comparator;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;

@@ -66,15 +66,15 @@ final class Heartbeats {
 
     /** Null before the first answer. Thread-safe. */
     @Nullable
-    FollowerNote note() {
+    FollowerFields note() {
         Heard heard = last;
-        return heard == null ? null : FollowerNote.of(heard.reply, heard.askedMs, heard.answeredMs);
+        return heard == null ? null : FollowerFields.of(heard.reply, heard.askedMs, heard.answeredMs);
     }
 
     /** The follower's clock in its last answer, or null. Thread-safe. */
     ClusterClock.@Nullable Report clock() {
         Heard heard = last;
-        return heard == null ? null : FollowerNote.clockOf(heard.reply, heard.askedNanos, heard.answeredNanos);
+        return heard == null ? null : FollowerFields.clockOf(heard.reply, heard.askedNanos, heard.answeredNanos);
     }
 
     private void sendIfWanted() {

@@ -1,6 +1,6 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.door.Warnings;
+import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -18,7 +18,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 public final class OtherClusters implements PeerCall.Interceptor {
     private final String nodeId;
     private final RaftGroupId groupId;
-    private final Warnings warnings = new Warnings(OtherClusters.class);
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(OtherClusters.class);
 
     public OtherClusters(String nodeId, RaftGroupId groupId) {
         this.nodeId = nodeId;

@@ -1,8 +1,8 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.raft.log.LeaderRequest;
-import io.walnut.node.raft.log.WalRaftLog;
+import io.walnut.node.raft.storage.LeaderRequest;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.Loop;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -23,9 +23,9 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.FollowerFastPath;
 import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.impl.MemberSeam;
-import org.apache.ratis.server.impl.SteadyFollower;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.apache.ratis.util.JavaUtils;
 import org.apache.ratis.util.ProtoUtils;
@@ -94,8 +94,8 @@ final class PeerService implements PeerCall.Handler {
             LeaderSeam.synced(division); // this member may have been elected meanwhile
         });
         LeaderRequest running = LeaderRequest.of(request);
-        SteadyFollower steady = isPlain(request, entries)
-                ? SteadyFollower.begin(division, request, entries.getLast().index())
+        FollowerFastPath steady = isPlain(request, entries)
+                ? FollowerFastPath.begin(division, request, entries.getLast().index())
                 : null;
         if (steady == null) {
             AppendEntriesRequestProto whole = forRatis(request, entries);

@@ -1,6 +1,6 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.door.Door;
+import io.walnut.node.net.ConnectionGate;
 import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.Loop;
@@ -67,7 +67,7 @@ final class PeerTransport implements RaftServerRpc {
 
     private final RaftServer server;
     private final WalnutRpc.Setup setup;
-    private final Door door;
+    private final ConnectionGate door;
     private final Duration timeout;
     /** At most one task for each link, and one for {@link LeaderLoss}. */
     private final ExecutorService blocking;

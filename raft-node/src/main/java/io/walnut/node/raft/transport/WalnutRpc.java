@@ -1,7 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
@@ -30,13 +30,13 @@ public final class WalnutRpc implements RpcType {
      */
     public record Setup(
             InetSocketAddress address,
-            Guard guard,
+            AccessControl guard,
             List<PeerCall.Interceptor> interceptors,
             UnaryOperator<RequestVoteReplyProto> votes,
             Roster roster) {
         public Setup(
                 InetSocketAddress address,
-                Guard guard,
+                AccessControl guard,
                 List<PeerCall.Interceptor> interceptors,
                 UnaryOperator<RequestVoteReplyProto> votes) {
             this(address, guard, interceptors, votes, Roster.NONE);

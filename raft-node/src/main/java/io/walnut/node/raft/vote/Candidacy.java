@@ -34,7 +34,7 @@ final class Candidacy {
     }
 
     /** Repeats a ban, because the member may have become a candidate meanwhile. */
-    synchronized void enforce(PromiseKeeper.Elections elections) throws IOException {
+    synchronized void enforce(LostEntryDetector.Elections elections) throws IOException {
         boolean possible = isPossible();
         if (!possible || !allowed) {
             elections.allow(possible);

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * an exception that does not name the problem.
  *
  * <ul>
- *   <li>{@code raft-meta}, the term and vote, is restored from our copy ({@link VoteTwin}) if it is missing or cannot be read.
+ *   <li>{@code raft-meta}, the term and vote, is restored from our copy ({@link VoteFile}) if it is missing or cannot be read.
  *       Each vote is written to our copy first, so the copy is never older than a vote that was given.
  *   <li>{@code raft-meta.conf}, the configuration, is deleted. The log and its snapshots have it, with a checksum.
  * </ul>
@@ -79,7 +79,7 @@ public final class RaftMeta {
         }
     }
 
-    private static void restore(Path meta, String problem, @Nullable VoteTwin twin, UUID groupId, String peerId)
+    private static void restore(Path meta, String problem, @Nullable VoteFile twin, UUID groupId, String peerId)
             throws IOException {
         if (twin == null) {
             throw new StartRefusedException(

@@ -10,16 +10,16 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
  * Intercepts the other members' requests. While this member has no vote, refuses requests to vote or to become the leader. Passes
- * the {@link LeaderNote} of a leader's request to the {@link PromiseKeeper}.
+ * the {@link LeaderFields} of a leader's request to the {@link LostEntryDetector}.
  *
  * <p>In a {@linkplain GroupKind#PROMOTED promoted} group, also refuses votes to candidates with an empty log. Such a group begins with
  * acknowledged records on one member only, and Raft alone would let the others elect a leader without them.
  */
 public final class VoteGuard implements PeerCall.Interceptor {
-    private final PromiseKeeper promises;
+    private final LostEntryDetector promises;
     private final GroupKind kind;
 
-    public VoteGuard(PromiseKeeper promises, GroupKind kind) {
+    public VoteGuard(LostEntryDetector promises, GroupKind kind) {
         this.promises = promises;
         this.kind = kind;
     }
@@ -38,7 +38,7 @@ public final class VoteGuard implements PeerCall.Interceptor {
             }
             case AppendEntriesRequestProto request
             when promises.listensTo(request.getLeaderTerm()) ->
-                LeaderNote.of(request).ifPresent(note -> promises.heard(request.getLeaderTerm(), note));
+                LeaderFields.of(request).ifPresent(note -> promises.heard(request.getLeaderTerm(), note));
             default -> {}
         }
         return next.handle(call);

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Ratis's own file ({@code current/raft-meta}) has no checksum, and Ratis never syncs its directory, so a power cut can bring
  * back the previous vote. There are therefore two copies, and a vote is given only when both are durable. Our copy
- * ({@link VoteTwin}) is written first and records what Ratis's file held; then Ratis's file is written and its directory synced.
+ * ({@link VoteFile}) is written first and records what Ratis's file held; then Ratis's file is written and its directory synced.
  * At start, the first row that matches decides:
  *
  * <pre>
@@ -76,7 +76,7 @@ public final class VoteStore {
             Path groupDirectory, UUID groupId, String peerId, RaftStorageMetadataFile meta, boolean logIsEmpty)
             throws IOException {
         Vote found = vote(meta.getMetadata());
-        VoteTwin twin = readTwin(groupDirectory.resolve(FILE_NAME));
+        VoteFile twin = readTwin(groupDirectory.resolve(FILE_NAME));
         Vote verdict = decide(groupDirectory, groupId, peerId, found, twin, logIsEmpty);
         VoteStore store = new VoteStore(groupDirectory, groupId, peerId, meta, found);
         if (twin == null || !verdict.equals(found)) {
@@ -97,7 +97,7 @@ public final class VoteStore {
             throws IOException {
         Path file = groupDirectory.resolve(FILE_NAME);
         Vote found = vote(meta.getMetadata());
-        VoteTwin twin = null;
+        VoteFile twin = null;
         try {
             twin = readTwin(file);
             var _ = decide(groupDirectory, groupId, peerId, found, twin, logIsEmpty);
@@ -108,7 +108,7 @@ public final class VoteStore {
             LOG.error(
                     "the stored vote cannot be trusted, so this node gives none until it has caught up: {}",
                     e.finding());
-            PromiseKeeper.forfeitVote(groupDirectory);
+            LostEntryDetector.forfeitVote(groupDirectory);
             if (e.reason() == Reason.VOTE_TWIN_CORRUPT) {
                 Files.copy(file, file.resolveSibling(FILE_NAME + ".quarantined"), StandardCopyOption.REPLACE_EXISTING);
             }
@@ -127,7 +127,7 @@ public final class VoteStore {
     }
 
     /** Returns the vote to continue with, as in the table above. Package-private so that a test can check every row. */
-    static Vote decide(Path where, UUID groupId, String peerId, Vote meta, @Nullable VoteTwin twin, boolean logIsEmpty)
+    static Vote decide(Path where, UUID groupId, String peerId, Vote meta, @Nullable VoteFile twin, boolean logIsEmpty)
             throws StartRefusedException {
         if (twin == null) {
             if (!meta.equals(Vote.NONE)) {
@@ -162,7 +162,7 @@ public final class VoteStore {
                 Reason.VOTE_MISMATCH, where, "raft-meta has " + meta + ", but the file 'votes' has " + twin.current());
     }
 
-    static StartRefusedException foreign(Path where, VoteTwin twin, UUID groupId, String peerId) {
+    static StartRefusedException foreign(Path where, VoteFile twin, UUID groupId, String peerId) {
         return new StartRefusedException(
                 Reason.FOREIGN_DIRECTORY,
                 where,
@@ -172,10 +172,10 @@ public final class VoteStore {
 
     /** Durably gives the vote of a stopped member to another identity. */
     public static void reassign(Path groupDirectory, UUID groupId, String peerId) throws IOException {
-        VoteTwin old = requireTwin(groupDirectory);
+        VoteFile old = requireTwin(groupDirectory);
         DurableFiles.replace(
                 groupDirectory.resolve(FILE_NAME),
-                new VoteTwin(groupId, peerId, old.current(), old.previous()).encode());
+                new VoteFile(groupId, peerId, old.current(), old.previous()).encode());
     }
 
     /** Returns the member that a stopped member voted for in its latest term, or an empty string. */
@@ -183,8 +183,8 @@ public final class VoteStore {
         return requireTwin(groupDirectory).current().votedFor();
     }
 
-    private static VoteTwin requireTwin(Path groupDirectory) throws IOException {
-        VoteTwin twin = readTwin(groupDirectory.resolve(FILE_NAME));
+    private static VoteFile requireTwin(Path groupDirectory) throws IOException {
+        VoteFile twin = readTwin(groupDirectory.resolve(FILE_NAME));
         if (twin == null) {
             throw new StartRefusedException(Reason.VOTE_TWIN_MISSING, groupDirectory, "the file 'votes' is missing");
         }
@@ -224,7 +224,7 @@ public final class VoteStore {
             DurableFiles.syncDirectory(metaDirectory);
             inMeta = written;
         }
-        DurableFiles.replace(file, new VoteTwin(groupId, peerId, vote, inMeta).encode());
+        DurableFiles.replace(file, new VoteFile(groupId, peerId, vote, inMeta).encode());
         meta.persist(RaftStorageMetadata.valueOf(vote.term(), RaftPeerId.valueOf(vote.votedFor())));
         DurableFiles.syncDirectory(metaDirectory);
         inMeta = vote;
@@ -239,11 +239,11 @@ public final class VoteStore {
      *
      * @throws StartRefusedException if it is damaged
      */
-    static @Nullable VoteTwin readTwin(Path file) throws IOException {
+    static @Nullable VoteFile readTwin(Path file) throws IOException {
         if (!Files.exists(file)) {
             return null;
         }
-        Optional<VoteTwin> twin = VoteTwin.decode(DurableFiles.readUnlessNewer(file, VoteTwin.MAGIC));
+        Optional<VoteFile> twin = VoteFile.decode(DurableFiles.readUnlessNewer(file, VoteFile.MAGIC));
         return twin.orElseThrow(() ->
                 new StartRefusedException(Reason.VOTE_TWIN_CORRUPT, file, "the checksum does not match the content"));
     }

@@ -1,8 +1,8 @@
 package io.walnut.node.rpc.admin;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.logs.RecordHash;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.read.RecordHash;
 import io.walnut.node.rpc.Errors;
 import io.walnut.node.rpc.RequestException;
 import io.walnut.protocol.admin.v1.HashPosition;

@@ -4,9 +4,9 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.client.HostPort;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.members.ChangeRefusedException;
 import io.walnut.node.raft.members.Member;
-import io.walnut.node.raft.members.OrderRefusedException;
-import io.walnut.node.raft.members.Orders;
+import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.rpc.Errors;
 import io.walnut.node.rpc.RequestException;
@@ -23,11 +23,11 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
     private static final int LONGEST_ADDRESS = 300;
 
     private final String nodeId;
-    private final Orders orders;
+    private final MembershipChanges orders;
     private final Errors errors;
 
     private interface Order {
-        List<Member> run() throws RequestException, OrderRefusedException, SubmitException, InterruptedException;
+        List<Member> run() throws RequestException, ChangeRefusedException, SubmitException, InterruptedException;
     }
 
     MemberService(RaftGroupNode group, Errors errors) {
@@ -105,7 +105,7 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
             List<Member> members;
             try {
                 members = order.run();
-            } catch (OrderRefusedException e) {
+            } catch (ChangeRefusedException e) {
                 throw RequestException.refused(String.valueOf(e.getMessage()));
             }
             MembersResponse.Builder response = MembersResponse.newBuilder().setLeaderId(nodeId);

@@ -2,7 +2,7 @@ package io.walnut.node.rpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.repair.StorageKeeper;
+import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.rpc.Errors;
 import io.walnut.node.rpc.RequestException;
 import io.walnut.protocol.admin.v1.AcceptLossRequest;
@@ -27,7 +27,7 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
     public void getStorage(StorageRequest request, StreamObserver<StorageReport> client) {
         AdminServices.answer(errors, client, () -> {
             StorageReport.Builder report = report();
-            for (StorageKeeper.Place place : group.storage().places()) {
+            for (StorageMaintenance.Place place : group.storage().places()) {
                 report.addPlacesBuilder()
                         .setFromIndex(place.entries().from())
                         .setToIndex(place.entries().to())
@@ -73,7 +73,7 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
     }
 
     private StorageReport.Builder report() {
-        StorageKeeper.Progress progress = group.storage().progress();
+        StorageMaintenance.Progress progress = group.storage().progress();
         return StorageReport.newBuilder()
                 .setRunId(progress.runId())
                 .setBusy(progress.busy())

@@ -49,7 +49,7 @@ class EntryTest {
                                 expected.getIndex(),
                                 expected.getLogEntryBodyCase(),
                                 ByteBuffer.wrap(expected.toByteArray()));
-                assertThat(Entry.at(entry.bytes(), new Memory(() -> {})).parse())
+                assertThat(Entry.at(entry.bytes(), new RefCount(() -> {})).parse())
                         .isEqualTo(expected);
             }
         }
@@ -63,7 +63,7 @@ class EntryTest {
             byte[] whole = any(random).toByteArray();
             byte[] bytes = Arrays.copyOf(whole, 1 + random.nextInt(whole.length));
             bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
-            Throwable failure = catchThrowable(() -> Entry.at(ByteBuffer.wrap(bytes), new Memory(() -> {})));
+            Throwable failure = catchThrowable(() -> Entry.at(ByteBuffer.wrap(bytes), new RefCount(() -> {})));
             if (failure != null) {
                 assertThat(failure).as("seed " + seed).isExactlyInstanceOf(IllegalArgumentException.class);
                 refused++;
@@ -76,7 +76,7 @@ class EntryTest {
     void onlyCopiesAndParsedEntriesOutliveTheLastHolder() throws IOException {
         LogEntryProto expected = any(new Random(1));
         byte[] bytes = expected.toByteArray();
-        Entry entry = Entry.at(ByteBuffer.wrap(bytes), new Memory(() -> Arrays.fill(bytes, (byte) 0)));
+        Entry entry = Entry.at(ByteBuffer.wrap(bytes), new RefCount(() -> Arrays.fill(bytes, (byte) 0)));
         entry.retain().close();
         LogEntryProto parsed = entry.parse();
         Entry copy = Entry.copies(List.of(entry)).getFirst();

@@ -16,7 +16,8 @@ class AlarmRulesTest {
     private long nanos;
 
     private static Reading member(String id, long syncMicros, long clockMs) {
-        return new Reading(id, true, true, Long.MAX_VALUE, new Vitals(0, syncMicros, syncMicros >= 40_000, clockMs, 0));
+        return new Reading(
+                id, true, true, Long.MAX_VALUE, new HealthReport(0, syncMicros, syncMicros >= 40_000, clockMs, 0));
     }
 
     private static Reading well(String id) {
@@ -34,7 +35,7 @@ class AlarmRulesTest {
     @Test
     void aSilentMemberKeepsItsAlarmsAlsoAtTheNextLeader() {
         Reading silent = new Reading("n2", true, false, 0, null);
-        assertThat(at(0, new Reading("n2", true, true, 0, new Vitals(Alarm.Kind.NO_SPACE.bit(), 0, false, 0, 0))))
+        assertThat(at(0, new Reading("n2", true, true, 0, new HealthReport(Alarm.Kind.NO_SPACE.bit(), 0, false, 0, 0))))
                 .containsExactly("n2 no-space");
         assertThat(at(1, silent)).containsExactly("n2 no-space");
         assertThat(at(6, silent)).containsExactly("n2 no-space", "n2 unreachable");
@@ -60,7 +61,7 @@ class AlarmRulesTest {
         assertThat(at(0, well("n1"), member("n2", 0, 60_000), member("n3", 0, 61_000)))
                 .containsExactly("n1 clock");
         assertThat(at(1, well("n1"), member("n2", 0, -4_000), well("n3"))).isEmpty();
-        Vitals said = new Vitals(0, 0, false, 100_000, 0);
+        HealthReport said = new HealthReport(0, 0, false, 100_000, 0);
         assertThat(said.heardBetween(0, 200_000).clockMs()).as("a slow answer").isZero();
         assertThat(said.heardBetween(0, 10_000).clockMs()).isEqualTo(90_000);
         assertThat(said.heardBetween(110_000, 200_000).clockMs()).isEqualTo(-10_000);
@@ -116,7 +117,7 @@ class AlarmRulesTest {
 
     @Test
     void pausesOfASecondAddUp() {
-        Pauses pauses = new Pauses("n1");
+        PauseDetector pauses = new PauseDetector("n1");
         IntStream.of(7_000, 7_900, 9_900, 10_000, 70_000).forEach(ms -> pauses.look(ms * 1_000_000L));
         assertThat(pauses.millis()).isEqualTo(62_000);
     }

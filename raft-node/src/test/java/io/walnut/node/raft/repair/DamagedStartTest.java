@@ -3,9 +3,9 @@ package io.walnut.node.raft.repair;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.node.raft.log.Damage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
-import io.walnut.node.raft.vote.PromiseKeeper;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.wal.Batch;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
@@ -82,7 +82,7 @@ class DamagedStartTest {
             assertThat(wal.endLsn()).isEqualTo(2);
         }
         assertThat(damage.entries()).hasToString("[0, 1]");
-        assertThat(PromiseKeeper.hasForfeited(group)).isFalse();
+        assertThat(LostEntryDetector.hasForfeited(group)).isFalse();
     }
 
     @Test
@@ -92,7 +92,7 @@ class DamagedStartTest {
         try (Wal wal = open(3)) {
             assertThat(wal.endLsn()).isZero();
         }
-        assertThat(PromiseKeeper.hasForfeited(group)).isTrue();
+        assertThat(LostEntryDetector.hasForfeited(group)).isTrue();
         assertThat(group).isDirectoryRecursivelyContaining("glob:**/damaged-*/wal/*1.seg");
     }
 }

@@ -3,7 +3,7 @@ package io.walnut.node.raft.repair;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.raft.UnsyncedWal;
-import io.walnut.node.raft.log.Damage;
+import io.walnut.node.raft.storage.Damage;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.Command;
 import java.io.IOException;

@@ -96,7 +96,7 @@ class RaftMetaTest {
 
     @Test
     void aNewerFormatIsRefusedAsNewerAndLeftAsItIs() throws IOException {
-        for (String name : List.of(PromiseKeeper.FILE_NAME, VoteStore.FILE_NAME)) {
+        for (String name : List.of(LostEntryDetector.FILE_NAME, VoteStore.FILE_NAME)) {
             Path file = cluster.groupDirectory("n1").resolve(name);
             byte[] newer = Files.readAllBytes(file);
             newer[7]++;

@@ -40,7 +40,7 @@ class VoteStoreTest {
     record Row(
             String name,
             Vote meta,
-            @Nullable VoteTwin twin,
+            @Nullable VoteFile twin,
             boolean logIsEmpty,
             @Nullable Vote vote,
             @Nullable Reason refusal) {
@@ -51,8 +51,8 @@ class VoteStoreTest {
     }
 
     static Stream<Row> rows() {
-        VoteTwin twin = new VoteTwin(GROUP, "n1", NOW, OLD);
-        VoteTwin first = new VoteTwin(GROUP, "n1", NOW, Vote.NONE);
+        VoteFile twin = new VoteFile(GROUP, "n1", NOW, OLD);
+        VoteFile first = new VoteFile(GROUP, "n1", NOW, Vote.NONE);
         return Stream.of(
                 new Row("both copies agree", NOW, twin, false, NOW, null),
                 new Row("crash between the two copies: the new vote counts", OLD, twin, false, NOW, null),
@@ -66,14 +66,14 @@ class VoteStoreTest {
                 new Row(
                         "twin of another group",
                         NOW,
-                        new VoteTwin(new UUID(9, 9), "n1", NOW, OLD),
+                        new VoteFile(new UUID(9, 9), "n1", NOW, OLD),
                         false,
                         null,
                         Reason.FOREIGN_DIRECTORY),
                 new Row(
                         "twin of another member",
                         NOW,
-                        new VoteTwin(GROUP, "n2", NOW, OLD),
+                        new VoteFile(GROUP, "n2", NOW, OLD),
                         false,
                         null,
                         Reason.FOREIGN_DIRECTORY),
@@ -173,7 +173,7 @@ class VoteStoreTest {
         store.persist(metadata(OLD));
         store.persist(metadata(NOW));
         byte[] file = Files.readAllBytes(directory.resolve(VoteStore.FILE_NAME));
-        assertThat(VoteTwin.decode(ByteBuffer.wrap(file))).hasValue(new VoteTwin(GROUP, "n1", NOW, OLD));
+        assertThat(VoteFile.decode(ByteBuffer.wrap(file))).hasValue(new VoteFile(GROUP, "n1", NOW, OLD));
     }
 
     private VoteStore open(boolean logIsEmpty) throws IOException {

@@ -1,7 +1,7 @@
 package org.apache.ratis.server.impl;
 
 import io.walnut.node.raft.transport.WalnutRpc;
-import io.walnut.node.security.Guard;
+import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -85,7 +85,7 @@ public final class SuiteTransport implements ServerFactory {
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(server.getProperties(), false);
         var setup = new WalnutRpc.Setup(
                 new InetSocketAddress(LOOPBACK, peerPort(GrpcConfigKeys.Server.port(server.getProperties()))),
-                Guard.plaintext("suite"),
+                AccessControl.plaintext("suite"),
                 List.of(new SuiteInjections(server)),
                 UnaryOperator.identity());
         ServerFactory factory = new WalnutRpc().newFactory(setup.parameters());

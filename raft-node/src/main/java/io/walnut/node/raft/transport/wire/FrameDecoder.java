@@ -10,8 +10,8 @@ import io.grpc.netty.shaded.io.netty.channel.RecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslHandler;
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.raft.entry.Fields;
-import io.walnut.node.raft.entry.Memory;
+import io.walnut.node.raft.entry.ProtoFieldScanner;
+import io.walnut.node.raft.entry.RefCount;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
@@ -132,7 +132,7 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
             first = false;
             direct = context.pipeline().get(SslHandler.class) == null;
         }
-        Memory memory = Memory.of(complete);
+        RefCount memory = RefCount.of(complete);
         try {
             context.fireChannelRead(decode(complete.nioBuffer(0, length), memory));
         } finally {
@@ -168,7 +168,7 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
         return announced;
     }
 
-    private Frame decode(ByteBuffer bytes, Memory memory) throws IOException {
+    private Frame decode(ByteBuffer bytes, RefCount memory) throws IOException {
         verify(fields.getInt(Frame.BODY_CRC_AT), Frame.crc(bytes.duplicate()));
         int kind = fields.getInt(Frame.KIND_AT);
         if (kind < 0 || kind >= Frame.KINDS.size()) {
@@ -188,11 +188,11 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     }
 
     /** Adds the entries of a request to a list, and returns its other fields. */
-    private static List<ByteBuffer> split(ByteBuffer request, Memory memory, List<Entry> entries)
+    private static List<ByteBuffer> split(ByteBuffer request, RefCount memory, List<Entry> entries)
             throws ProtocolException {
         List<ByteBuffer> others = new ArrayList<>();
         try {
-            for (Fields field = new Fields(request); field.next(); ) {
+            for (ProtoFieldScanner field = new ProtoFieldScanner(request); field.next(); ) {
                 if (field.holdsBytes() && field.number() == AppendEntriesRequestProto.ENTRIES_FIELD_NUMBER) {
                     entries.add(Entry.at(field.content(), memory));
                 } else {

@@ -5,9 +5,9 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ConnectTimeoutException;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
-import io.walnut.node.door.Door;
-import io.walnut.node.door.Visitor;
-import io.walnut.node.door.Warnings;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.entry.Entry;
 import java.io.EOFException;
 import java.io.IOException;
@@ -42,11 +42,11 @@ public final class PeerLink {
     private static final Duration CHECK_EVERY = Duration.ofMillis(500);
 
     private final Loop loop;
-    private final Door door;
+    private final ConnectionGate door;
     private final Executor resolver;
     private final Greeting greeting;
     private final Supplier<InetSocketAddress> address;
-    private final Warnings warnings = new Warnings(PeerLink.class);
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(PeerLink.class);
     private @Nullable Connection connection;
     private long lastCallId;
 
@@ -64,7 +64,7 @@ public final class PeerLink {
     /** @param address called in {@code resolver} for each connection, one call at a time; may block */
     public PeerLink(
             Loop loop,
-            Door door,
+            ConnectionGate door,
             Executor resolver,
             Lane lane,
             String from,
@@ -130,7 +130,7 @@ public final class PeerLink {
         private final Queue<Frame> unsent = new ArrayDeque<>();
 
         private @Nullable Channel channel;
-        private @Nullable Visitor other;
+        private @Nullable GatedConnection other;
         private boolean accepted;
         private boolean ended;
         private boolean checking;

@@ -4,10 +4,10 @@ import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
-import io.walnut.node.door.Door;
-import io.walnut.node.door.Visitor;
-import io.walnut.node.door.Warnings;
-import io.walnut.node.security.Guard;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.net.RateLimitedWarnings;
+import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
@@ -38,14 +38,14 @@ public final class PeerPort implements AutoCloseable {
     private static final int UNSENT_BULK_BYTES = 96 << 20;
 
     private final String self;
-    private final Door door;
+    private final ConnectionGate door;
     private final Loop control;
     private final Loop data;
     private final Loop bulk = new Loop("peer-bulk");
     private final Loop snapshots = Loop.inBackground("snapshot-receive");
     private final PeerCall.Handler handler;
     private final Consumer<String> onDisconnected;
-    private final Warnings warnings = new Warnings(PeerPort.class);
+    private final RateLimitedWarnings warnings = new RateLimitedWarnings(PeerPort.class);
     private final Map<Greeting, Connection> members = new ConcurrentHashMap<>();
     private final Channel listener;
 
@@ -63,7 +63,7 @@ public final class PeerPort implements AutoCloseable {
      */
     public PeerPort(
             String self,
-            Door door,
+            ConnectionGate door,
             InetSocketAddress address,
             Loop control,
             Loop data,
@@ -94,8 +94,8 @@ public final class PeerPort implements AutoCloseable {
     }
 
     /** Returns the door for this port and for the links to other members. */
-    public static Door door(Guard guard) {
-        return new Door(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS);
+    public static ConnectionGate door(AccessControl guard) {
+        return new ConnectionGate(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS);
     }
 
     private Loop loopOf(Lane lane) {
@@ -138,7 +138,7 @@ public final class PeerPort implements AutoCloseable {
     private final class Connection extends SimpleChannelInboundHandler<Frame> {
         private final Channel channel;
         private final long number;
-        private final Visitor visitor;
+        private final GatedConnection visitor;
         private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
         private @Nullable Greeting greeting;
         private @Nullable Executor thread;

@@ -13,7 +13,7 @@ import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
-import io.walnut.node.door.PortThreads;
+import io.walnut.node.net.PortThreads;
 import java.net.InetSocketAddress;
 import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;

@@ -14,7 +14,7 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelPromise;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.embedded.EmbeddedChannel;
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.raft.entry.Memory;
+import io.walnut.node.raft.entry.RefCount;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -76,7 +76,8 @@ class FrameTest {
         for (int i = random.nextInt(5); i > 0; i--) {
             byte[] command = new byte[random.nextInt(1 << random.nextInt(16))];
             random.nextBytes(command);
-            entries.add(Entry.at(ByteBuffer.wrap(entries(command).getEntries(0).toByteArray()), new Memory(() -> {})));
+            entries.add(
+                    Entry.at(ByteBuffer.wrap(entries(command).getEntries(0).toByteArray()), new RefCount(() -> {})));
         }
         var request = AppendEntriesRequestProto.newBuilder()
                 .setLeaderTerm(random.nextLong())
@@ -160,7 +161,7 @@ class FrameTest {
                 writes.add(written);
             }
         });
-        try (Entry entry = Entry.at(ByteBuffer.wrap(bytes), new Memory(freed::incrementAndGet))) {
+        try (Entry entry = Entry.at(ByteBuffer.wrap(bytes), new RefCount(freed::incrementAndGet))) {
             new Frame(1, AppendEntriesRequestProto.getDefaultInstance(), List.of(entry)).sendTo(slow);
         }
         bytes[bytes.length - 1] = 42;

@@ -8,8 +8,8 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
-import io.walnut.node.door.Door;
-import io.walnut.node.security.Guard;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -41,7 +41,7 @@ class PeerLinkTest {
     private static final Duration LIMIT = Duration.ofSeconds(30);
     private static final AppendEntriesRequestProto REQUEST = FrameTest.entries(new byte[10]);
 
-    private final Door door = PeerPort.door(Guard.plaintext("n2"));
+    private final ConnectionGate door = PeerPort.door(AccessControl.plaintext("n2"));
     private final Loop control = new Loop("control");
     private final Loop data = new Loop("data");
     private final Loop caller = new Loop("caller");
@@ -236,7 +236,7 @@ class PeerLinkTest {
     void connectionsThatSayNothingKeepNoMemberOut() throws IOException {
         List<Socket> silent = new ArrayList<>();
         try {
-            for (int i = 0; i < Door.MOST_STRANGERS; i++) {
+            for (int i = 0; i < ConnectionGate.MOST_STRANGERS; i++) {
                 silent.add(socket());
             }
             assertThat(call(link(Lane.CONTROL))).succeedsWithin(LIMIT);

@@ -1,0 +1,193 @@
+package io.walnut.node.http.api;
+
+import static io.walnut.node.http.api.ApiException.quoted;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.walnut.node.config.ConsoleConfig;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.http.api.ApiException.Code;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.raft.MemberReports;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.rpc.NodeLogs;
+import io.walnut.node.security.AccessRefusedException;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Permission;
+import io.walnut.node.security.Principal;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Takes a request through the checks that all routes share, and runs its route within limits. Thread-safe. */
+public final class Api {
+    public static final String ROOT = "/api/v1/";
+
+    /** Per route, so that requests which wait for a hanging disk do not hold up the status. */
+    static final int MOST_AT_ONCE = 4;
+
+    private static final Logger LOG = LoggerFactory.getLogger(Api.class);
+    private static final Duration PATIENCE = Duration.ofSeconds(5);
+
+    private final Map<String, Entry> routes = new LinkedHashMap<>();
+    private final Origins origins;
+    private final boolean showsLogs;
+    private final Duration patience;
+
+    private record Entry(Route route, Semaphore places) {}
+
+    /** An HTTP status and a JSON object. */
+    public record Response(int status, String json) {}
+
+    Api(List<Route> given, Origins origins, boolean showsLogs, Duration patience) {
+        this.origins = origins;
+        this.showsLogs = showsLogs;
+        this.patience = patience;
+        Stream.concat(Stream.of(new Route("session", Rule.OPEN, List.of(), Api::session)), given.stream())
+                .forEach(route -> routes.put(ROOT + route.path(), new Entry(route, new Semaphore(MOST_AT_ONCE, true))));
+    }
+
+    /** Returns the API of a running node, which from now on also answers the other members' requests for its report. */
+    public static Api of(
+            NodeConfig config, RaftGroupNode group, NodeLogs logs, NodeMetrics metrics, MemberReports reports) {
+        ConsoleConfig console = config.console();
+        int httpPort =
+                console.shows() == ConsoleConfig.Shows.NONE ? 0 : config.ports().http();
+        StatusPoll survey =
+                new StatusPoll(config, group, reports, () -> MemberStatusReport.of(logs, metrics, httpPort));
+        return new Api(
+                Stream.concat(new ClusterRoutes(config, group, survey).all(), new LogRoutes(logs).all())
+                        .toList(),
+                new Origins(
+                        config.security().tls().isPresent(),
+                        host -> console.hosts().contains(host)
+                                || host.equalsIgnoreCase(config.bindHost())
+                                || isHostOfMember(host, group)),
+                console.shows() == ConsoleConfig.Shows.ALL,
+                PATIENCE);
+    }
+
+    private static boolean isHostOfMember(String host, RaftGroupNode group) {
+        return group.members().stream()
+                .flatMap(member -> Stream.of(member.clientAddress(), member.peerAddress()))
+                .anyMatch(address -> address.regionMatches(true, 0, host + ":", 0, host.length() + 1));
+    }
+
+    /** Blocks for at most five seconds. */
+    public Response answer(Request request) {
+        String[] target = request.target().split("\\?", 2);
+        try {
+            origins.check(request.header("Host"), request.header("Sec-Fetch-Site"));
+            Entry entry = find(request.method(), target[0]);
+            Route route = entry.route();
+            Query query = Query.parse(target.length == 2 ? target[1] : "", route.parameters());
+            Caller caller = admit(request, route, query);
+            return new Response(200, run(entry, new Route.Call(caller, query, showsLogs), request.closed()));
+        } catch (ApiException e) {
+            return error(e.code, String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return error(Code.UNAVAILABLE, "this node is stopping");
+        }
+    }
+
+    private Entry find(String method, String path) throws ApiException {
+        Entry entry = routes.get(path);
+        if (entry == null) {
+            throw new ApiException(
+                    Code.NOT_FOUND,
+                    "found " + quoted(path) + ", expected one of " + String.join(", ", routes.keySet()));
+        }
+        if (!method.equals("GET") && !method.equals("HEAD")) {
+            throw new ApiException(
+                    Code.METHOD_NOT_ALLOWED,
+                    "found the method " + quoted(method) + ", expected GET; the API only reads");
+        }
+        return entry;
+    }
+
+    private Caller admit(Request request, Route route, Query query) throws ApiException {
+        Caller caller;
+        try {
+            caller = request.caller();
+            route.rule().check(caller, query);
+        } catch (AccessRefusedException e) {
+            Code code = e.who().isPresent() ? Code.PERMISSION_DENIED : Code.UNAUTHENTICATED;
+            throw new ApiException(
+                    e.isTemporary() ? Code.UNAVAILABLE : code, request.refused("GET " + ROOT + route.path(), e));
+        }
+        if (route.rule().isAboutLogs() && !showsLogs) {
+            throw new ApiException(
+                    Code.TURNED_OFF, "this node shows no logs at its HTTP port; to show them, set http.console to all");
+        }
+        return caller;
+    }
+
+    /** A request keeps its place until its handler has ended and its response has left, which bounds threads and memory. */
+    private String run(Entry entry, Route.Call call, CompletableFuture<?> closed)
+            throws ApiException, InterruptedException {
+        long deadline = System.nanoTime() + patience.toNanos();
+        if (!entry.places().tryAcquire(patience.toNanos() / 2, TimeUnit.NANOSECONDS)) {
+            throw new ApiException(
+                    Code.OVERLOADED, "this node is busy with " + MOST_AT_ONCE + " requests of this kind; try again");
+        }
+        CompletableFuture<String> work = new CompletableFuture<>();
+        var _ = CompletableFuture.allOf(work, closed)
+                .whenComplete((_, _) -> entry.places().release());
+        Thread.ofVirtual().name("api").start(() -> {
+            try {
+                ObjectNode answer = JsonNodeFactory.instance.objectNode();
+                entry.route().handler().answer(call, answer);
+                work.complete(answer.toString());
+            } catch (ApiException | IOException | InterruptedException | RuntimeException | Error e) {
+                work.completeExceptionally(e);
+            }
+        });
+        try {
+            return work.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            throw new ApiException(
+                    Code.UNAVAILABLE,
+                    "this node found no answer within " + patience.toSeconds() + " s; check its disk, or ask another");
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof ApiException refusal) {
+                throw refusal;
+            }
+            LOG.warn("cannot answer {}{}", ROOT, entry.route().path(), e.getCause());
+            throw new ApiException(Code.INTERNAL, "internal error; see the log of this node");
+        }
+    }
+
+    private static Response error(Code code, String message) {
+        ObjectNode error = JsonNodeFactory.instance.objectNode();
+        return new Response(
+                code.status,
+                error.put("error", code.toString()).put("message", message).toString());
+    }
+
+    /** Tells a page what it may ask for, so that it does not fill the audit log with refusals. */
+    private static void session(Route.Call call, ObjectNode answer) {
+        Caller caller = call.caller();
+        answer.put(
+                        "who",
+                        caller.who().equals(Principal.ANYONE)
+                                ? ""
+                                : caller.who().toString())
+                .put("shows_logs", call.seesLogs())
+                .putObject("may")
+                .put("status", caller.may(Permission.STATUS, ""))
+                .put("metrics", caller.may(Permission.METRICS, ""))
+                .put("admin", caller.may(Permission.ADMIN, ""))
+                .put("logs", !caller.visible("").isEmpty());
+    }
+}

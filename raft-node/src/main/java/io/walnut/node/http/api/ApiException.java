@@ -1,0 +1,53 @@
+package io.walnut.node.http.api;
+
+import io.walnut.text.Printable;
+import java.util.Locale;
+
+/** Ends a request with an error. The message says what was found, what was expected and what to do. */
+final class ApiException extends Exception {
+    private static final long serialVersionUID = 1L;
+    private static final int MOST_QUOTED_CHARS = 64;
+
+    /** The kinds of errors. Their names are part of the API. */
+    enum Code {
+        INVALID_ARGUMENT(400),
+        UNAUTHENTICATED(401),
+        PERMISSION_DENIED(403),
+        TURNED_OFF(403),
+        FOREIGN_ORIGIN(403),
+        NOT_FOUND(404),
+        METHOD_NOT_ALLOWED(405),
+        INTERNAL(500),
+        OVERLOADED(503),
+        UNAVAILABLE(503);
+
+        final int status;
+
+        Code(int status) {
+            this.status = status;
+        }
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    final Code code;
+
+    ApiException(Code code, String message) {
+        super(message, null, false, false);
+        this.code = code;
+    }
+
+    static ApiException invalid(String message) {
+        return new ApiException(Code.INVALID_ARGUMENT, message);
+    }
+
+    /** Returns a caller's text for a message. */
+    static String quoted(String text) {
+        return "'"
+                + Printable.of(text.length() > MOST_QUOTED_CHARS ? text.substring(0, MOST_QUOTED_CHARS) + "..." : text)
+                + "'";
+    }
+}

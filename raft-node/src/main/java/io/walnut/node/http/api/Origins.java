@@ -1,0 +1,42 @@
+package io.walnut.node.http.api;
+
+import static io.walnut.node.http.api.ApiException.quoted;
+
+import java.util.Locale;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the pages of other sites from using a browser's access to the API.
+ *
+ * <p>A browser does not show them the answers, unless their own name has been made to point at this node (DNS rebinding). With TLS
+ * the certificate does not match that name. Without it, only the {@code Host} header tells.
+ *
+ * @param known accepts the names of this node, in lower case
+ */
+record Origins(boolean usesTls, Predicate<String> known) {
+    private static final Pattern HOST = Pattern.compile("(\\[[0-9a-f:.]+]|[a-z0-9._-]+)(?::[0-9]{1,5})?");
+    private static final Pattern UNSPOOFABLE = Pattern.compile("localhost|\\[.*]|[0-9]{1,3}(?:\\.[0-9]{1,3}){3}");
+
+    /** Each parameter is the header of that name. Browsers always send {@code Host}. */
+    void check(@Nullable String host, @Nullable String secFetchSite) throws ApiException {
+        if (secFetchSite != null && !secFetchSite.equals("same-origin") && !secFetchSite.equals("none")) {
+            throw new ApiException(
+                    ApiException.Code.FOREIGN_ORIGIN,
+                    "the request comes from a page of another site; expected this node's own console, or a program");
+        }
+        if (!usesTls && host != null && !isOwn(host.toLowerCase(Locale.ROOT))) {
+            throw new ApiException(
+                    ApiException.Code.FOREIGN_ORIGIN,
+                    "the request is for the host " + quoted(host)
+                            + "; expected an IP address, localhost or the host of a member; to allow another name, add it to http.hosts");
+        }
+    }
+
+    private boolean isOwn(String header) {
+        Matcher host = HOST.matcher(header);
+        return host.matches() && (UNSPOOFABLE.matcher(host.group(1)).matches() || known.test(host.group(1)));
+    }
+}

@@ -1,0 +1,44 @@
+package io.walnut.node.net;
+
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.SequencedSet;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** A limited set whose elements have owners. When it overflows, the owner of the most loses its oldest. Not thread-safe. */
+final class FairEvictionSet<T> {
+    private final int limit;
+    private final Map<T, String> owners = new HashMap<>();
+    private final Map<String, SequencedSet<T>> owned = new LinkedHashMap<>();
+
+    FairEvictionSet(int limit) {
+        this.limit = limit;
+    }
+
+    /** Returns the element that had to make room, if any. */
+    @Nullable
+    T add(String owner, T element) {
+        owners.put(element, owner);
+        owned.computeIfAbsent(owner, _ -> new LinkedHashSet<>()).add(element);
+        if (owners.size() <= limit) {
+            return null;
+        }
+        T oldest = Collections.max(owned.values(), Comparator.comparingInt(Set::size))
+                .getFirst();
+        remove(oldest);
+        return oldest;
+    }
+
+    boolean remove(T element) {
+        String owner = owners.remove(element);
+        if (owner != null) {
+            owned.computeIfPresent(owner, (_, all) -> all.remove(element) && all.isEmpty() ? null : all);
+        }
+        return owner != null;
+    }
+}

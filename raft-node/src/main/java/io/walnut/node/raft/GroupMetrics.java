@@ -1,0 +1,91 @@
+package io.walnut.node.raft;
+
+import io.walnut.node.raft.transport.FollowerFields;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.SnapshotInfo;
+import org.jspecify.annotations.Nullable;
+
+/** The figures of a member that only its metrics need. Thread-safe. */
+public final class GroupMetrics {
+    /** A follower or learner as its leader sees it. */
+    public record Follower(String id, boolean answers, long lagEntries) {}
+
+    /** The size includes the segments that the snapshot shares with the WAL. */
+    public record StoredSnapshot(Instant written, long bytes) {}
+
+    /** Is told of each term that has a leader. Must return at once. */
+    @FunctionalInterface
+    public interface LeaderListener {
+        void leads(long term, String leader);
+    }
+
+    private final RaftGroupNode group;
+    private final NonBlockingDiskValue<Long> diskBytes = new NonBlockingDiskValue<>(this::readDiskBytes);
+    private final NonBlockingDiskValue<StoredSnapshot> snapshot = new NonBlockingDiskValue<>(this::readSnapshot);
+
+    public GroupMetrics(RaftGroupNode group) {
+        this.group = group;
+    }
+
+    /** Empty unless this member leads. */
+    public List<Follower> followers() {
+        long committed = group.division().getRaftLog().getLastCommittedIndex();
+        return FollowerFields.readings(group.division()).stream()
+                .map(follower -> new Follower(
+                        follower.node(), follower.answers(), Math.max(0, committed - follower.matchIndex())))
+                .toList();
+    }
+
+    /** Returns the size of the file system that holds the log. */
+    public Optional<Long> diskBytes() {
+        return diskBytes.latest();
+    }
+
+    public Optional<StoredSnapshot> snapshot() {
+        return snapshot.latest();
+    }
+
+    /** Every leader begins its term with an entry, so a look after each applied entry finds all leaders that a majority follows. */
+    public void onNewLeader(LeaderListener listener) {
+        DivisionInfo info = group.division().getInfo();
+        AtomicLong reported = new AtomicLong(-1);
+        LongConsumer look = _ -> {
+            long term = info.getCurrentTerm();
+            long before = reported.get();
+            String leader = term > before ? TermAndRole.leaderId(info) : null;
+            if (leader != null && reported.compareAndSet(before, term)) {
+                listener.leads(term, leader);
+            }
+        };
+        group.addAppliedListener(look);
+        look.accept(group.appliedIndex());
+    }
+
+    private long readDiskBytes() throws IOException {
+        Path directory =
+                group.division().getRaftStorage().getStorageDir().getRoot().toPath();
+        return Files.getFileStore(directory).getTotalSpace();
+    }
+
+    private @Nullable StoredSnapshot readSnapshot() throws IOException {
+        SnapshotInfo latest = group.division().getStateMachine().getLatestSnapshot();
+        if (latest == null) {
+            return null;
+        }
+        long bytes = 0;
+        for (FileInfo file : latest.getFiles()) {
+            bytes += Files.size(file.getPath());
+        }
+        Path image = latest.getFiles().getFirst().getPath();
+        return new StoredSnapshot(Files.getLastModifiedTime(image).toInstant(), bytes);
+    }
+}

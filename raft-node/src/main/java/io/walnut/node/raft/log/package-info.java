@@ -1,5 +1,0 @@
-/** The Raft log, stored in the WAL: {@code LeaderEntries -> WalRaftLog -> Wal -> FlushIndex}. */
-@NullMarked
-package io.walnut.node.raft.log;
-
-import org.jspecify.annotations.NullMarked;

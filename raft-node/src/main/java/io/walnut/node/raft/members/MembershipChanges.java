@@ -1,0 +1,275 @@
+package io.walnut.node.raft.members;
+
+import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.transport.ReadIndex;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.impl.MemberSeam;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries out changes of the members at the leader, one at a time. Each order returns the members, is safe to repeat, and blocks for a few seconds at
+ * most. What takes longer is written into the configuration, so that any later leader {@linkplain #proceed proceeds} with it.
+ * Thread-safe.
+ */
+public final class MembershipChanges {
+    private static final Logger LOG = LoggerFactory.getLogger(MembershipChanges.class);
+    private static final int MAX_MEMBERS = 15;
+    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final Duration TO_CATCH_UP = Duration.ofSeconds(1);
+    private static final Duration POLL = Duration.ofMillis(10);
+
+    private final MemberView view;
+    private final Supplier<MembershipReport> ownReport;
+    private final BiConsumer<Duration, Predicate<String>> transfer;
+    private final ReadIndex readIndex;
+
+    private volatile Map<String, String> obstacles = Map.of();
+
+    /** Derives the next list from the present one. */
+    private interface Change {
+        MemberList of(MemberList now) throws ChangeRefusedException;
+    }
+
+    MembershipChanges(
+            MemberView view, Supplier<MembershipReport> ownReport, BiConsumer<Duration, Predicate<String>> transfer) {
+        this.view = view;
+        this.ownReport = ownReport;
+        this.transfer = transfer;
+        this.readIndex = new ReadIndex(view.division());
+    }
+
+    /** Returns the committed members. */
+    public List<Member> list() throws SubmitException, InterruptedException {
+        return committed().members();
+    }
+
+    /** Says why a member does not vote yet, or has not yet replaced its predecessor; empty if no reason is known. */
+    public String obstacle(Member member) {
+        return isUnderWay(member) ? obstacles.getOrDefault(member.id(), "") : "";
+    }
+
+    /** Adds a learner. A member with this id keeps its vote or its lack of one, and gets the new addresses. */
+    public List<Member> add(Member wanted) throws ChangeRefusedException, SubmitException, InterruptedException {
+        return change(now -> {
+            Optional<Member> existing = now.find(wanted.id());
+            Member added = existing.map(member -> member.atAddressesOf(wanted)).orElse(wanted);
+            if (existing.isEmpty() && view.foundsAlone()) {
+                throw new ChangeRefusedException(view.self + " " + Membership.FOUNDS_ALONE);
+            }
+            if (existing.isEmpty() && now.members().size() >= MAX_MEMBERS) {
+                throw new ChangeRefusedException(
+                        "the cluster has " + MAX_MEMBERS + " members, which is the limit; remove one first");
+            }
+            for (Member other : now.without(added.id()).members()) {
+                if (other.peerAddress().equalsIgnoreCase(added.peerAddress())) {
+                    throw new ChangeRefusedException("member " + other.id() + " has the peer address "
+                            + other.peerAddress() + "; choose another one, or remove " + other.id() + " first");
+                }
+            }
+            if (!wanted.replaces().isEmpty()
+                    && (existing.isEmpty() || now.find(wanted.replaces()).isPresent())) {
+                Member _ = require(now, wanted.replaces());
+                if (!added.replaces().equals(wanted.replaces())) {
+                    throw new ChangeRefusedException(
+                            added.id() + " is a member already; give the new node an id of its own."
+                                    + " A member with a new disk needs no order, and one with a new address needs 'walnut cluster add'");
+                }
+            }
+            return now.with(added);
+        });
+    }
+
+    /** Does nothing if there is no such member. */
+    public List<Member> remove(String id) throws ChangeRefusedException, SubmitException, InterruptedException {
+        return change(now -> now.without(id));
+    }
+
+    public List<Member> promote(String id) throws ChangeRefusedException, SubmitException, InterruptedException {
+        return change(now -> now.with(require(now, id).as(Member.State.VOTER)));
+    }
+
+    public List<Member> drain(String id) throws ChangeRefusedException, SubmitException, InterruptedException {
+        return change(now -> now.with(require(now, id).as(Member.State.DRAINED).replacing("")));
+    }
+
+    /**
+     * Returns only at the new leader. The old one redirects the caller.
+     *
+     * @param to the next leader, or empty for any member but {@code from}
+     */
+    public List<Member> transferLeader(String to, String from)
+            throws ChangeRefusedException, SubmitException, InterruptedException {
+        MemberList now = committed();
+        if (to.isEmpty() ? !from.equals(view.self) : to.equals(view.self)) {
+            return now.members();
+        }
+        ChangeSafety fitness = fitness(now);
+        if (!to.isEmpty()) {
+            if (!require(now, to).votes()) {
+                throw new ChangeRefusedException(to + " has no vote; run 'walnut cluster promote " + to + "' first");
+            }
+            fitness.requireFit(to);
+        }
+        throw handOver(to.isEmpty() ? now.voters() : List.of(to), fitness);
+    }
+
+    /** Takes the next steps of joins and replacements. Called regularly while this member leads. */
+    void proceed() throws SubmitException, InterruptedException {
+        MemberList own = view.own();
+        if (own.history().isEmpty()) {
+            append(committed());
+        }
+        if (own.voters().size() < own.members().size()) {
+            MemberSeam.sendToLearners(view.division());
+        }
+        Map<String, String> found = new HashMap<>();
+        for (Member member : own.members()) {
+            try {
+                if (isUnderWay(member)) {
+                    change(now -> now.find(member.id())
+                            .filter(MembershipChanges::isUnderWay)
+                            .map(next ->
+                                    next.votes() ? now.without(next.replaces()) : now.with(next.as(Member.State.VOTER)))
+                            .orElse(now));
+                }
+            } catch (ChangeRefusedException e) {
+                found.put(member.id(), String.valueOf(e.getMessage()));
+            }
+        }
+        obstacles = found;
+    }
+
+    private static boolean isUnderWay(Member member) {
+        return member.state() == Member.State.JOINING
+                || (member.votes() && !member.replaces().isEmpty());
+    }
+
+    private static Member require(MemberList list, String id) throws ChangeRefusedException {
+        return list.find(id)
+                .orElseThrow(() -> new ChangeRefusedException(
+                        "there is no member '" + id + "'; the members are " + String.join(", ", list.ids())));
+    }
+
+    /** Of two changes at the same time, one fails, because the list that it was derived from is no longer the latest. */
+    private List<Member> change(Change change) throws ChangeRefusedException, SubmitException, InterruptedException {
+        MemberList now = committed();
+        MemberList next = change.of(now);
+        if (Set.copyOf(next.members()).equals(Set.copyOf(now.members()))) {
+            return now.members();
+        }
+        ChangeSafety fitness = fitness(now);
+        fitness.requireSafe(now, next);
+        if (!next.voters().contains(view.self)) {
+            throw handOver(next.voters(), fitness);
+        }
+        append(next);
+        return view.withFile(next).members();
+    }
+
+    private void append(MemberList next) throws SubmitException, InterruptedException {
+        long term = view.division().getInfo().getCurrentTerm();
+        if (!MemberSeam.change(
+                view.division(), next.index(), index -> next.at(index).peers())) {
+            throw notLeader();
+        }
+        LOG.info(
+                "node={}: changes the members to {}",
+                view.self,
+                next.members().stream()
+                        .map(member -> member.id() + "=" + member.state().text())
+                        .sorted()
+                        .toList());
+        long index = view.own().index();
+        if (!await(PATIENCE, () -> view.committed() >= index)
+                || view.division().getInfo().getCurrentTerm() != term) {
+            throw new SubmitException.OutcomeUnknown("the change of the members was not committed in time", null);
+        }
+        MemberSeam.sendToLearners(view.division());
+    }
+
+    private SubmitException handOver(List<String> voters, ChangeSafety fitness) throws ChangeRefusedException {
+        List<String> able = voters.stream()
+                .filter(id -> !id.equals(view.self) && fitness.isFit(id))
+                .toList();
+        if (able.isEmpty()) {
+            throw new ChangeRefusedException("no other voter is healthy and up to date; see 'walnut cluster status'");
+        }
+        transfer.accept(PATIENCE, able::contains);
+        return notLeader();
+    }
+
+    /** Returns the members, after a majority has confirmed that this member still leads. */
+    private MemberList committed() throws SubmitException, InterruptedException {
+        DivisionInfo info = view.division().getInfo();
+        long term = info.getCurrentTerm();
+        if (!info.isLeaderReady()) {
+            throw notLeader();
+        }
+        MemberList now = view.own();
+        try {
+            readIndex.find().get(PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            throw notLeader();
+        }
+        if (!await(PATIENCE, () -> view.committed() >= now.index()) || info.getCurrentTerm() != term) {
+            throw notLeader();
+        }
+        return now;
+    }
+
+    private SubmitException notLeader() {
+        return new SubmitException.NotLeader(
+                "not the leader",
+                view.leader().filter(id -> !id.equals(view.self)).orElse(null),
+                null);
+    }
+
+    /** A member has caught up if it stores, within a second, what is committed now. */
+    private ChangeSafety fitness(MemberList now) throws SubmitException, InterruptedException {
+        MemberPoll survey = MemberPoll.of(view, now.ids());
+        long needed = view.committed();
+        boolean _ = await(
+                TO_CATCH_UP,
+                () -> behind(now, needed).stream()
+                        .noneMatch(id -> survey.reports().containsKey(id) || survey.isOlder(id)));
+        survey.reports().put(view.self, ownReport.get());
+        ChangeSafety fitness = ChangeSafety.of(survey, behind(now, needed));
+        if (!view.division().getInfo().isLeaderReady()) {
+            throw notLeader();
+        }
+        return fitness;
+    }
+
+    private Set<String> behind(MemberList now, long needed) {
+        Map<String, Long> stored = Membership.matchIndexes(view.division());
+        return now.ids().stream()
+                .filter(id -> !id.equals(view.self) && stored.getOrDefault(id, -1L) < needed)
+                .collect(Collectors.toSet());
+    }
+
+    private static boolean await(Duration limit, BooleanSupplier condition) throws InterruptedException {
+        long deadline = System.nanoTime() + limit.toNanos();
+        while (!condition.getAsBoolean()) {
+            if (System.nanoTime() - deadline > 0) {
+                return false;
+            }
+            Thread.sleep(POLL);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,131 @@
+package io.walnut.node.raft.repair;
+
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.storage.EntryTag;
+import io.walnut.wal.WalRecord;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Gets entries, in ascending order, from the other members and from the files that this member has set aside. Remembers the last
+ * answer of each source. For one thread.
+ */
+final class EntryFetcher {
+    private static final Logger LOG = LoggerFactory.getLogger(EntryFetcher.class);
+
+    private final MemberStore store;
+    private final OtherMembers others;
+    private final Set<String> silent;
+    private final List<String> ids;
+    private final Map<String, RepairResponse> offers = new HashMap<>();
+    private @Nullable RepairResponse local;
+    private boolean localFailed;
+    private List<TermIndex> samples = List.of();
+    private long sampledTo = -1;
+
+    /** @param silent members that are not asked; those that do not answer are added */
+    EntryFetcher(MemberStore store, OtherMembers others, Set<String> silent) {
+        this.store = store;
+        this.others = others;
+        this.silent = silent;
+        this.ids = others.ids();
+    }
+
+    /** Returns a copy that is certainly this member's entry, or null. In that case the other methods say why. */
+    @Nullable
+    WalRecord get(long index) {
+        long to = Math.max(index + 1, store.damage().entries().skip(index));
+        if (to != sampledTo) {
+            samples = Stream.concat(
+                            store.entries().samplesFrom(to - 1).stream(), store.committedAround(index, to).stream())
+                    .toList();
+            sampledTo = to;
+        }
+        for (String id : ids) {
+            RepairResponse offer = silent.contains(id)
+                    ? null
+                    : offers.compute(
+                            id, (_, last) -> last != null && index < last.end() ? last : others.ask(id, index, to));
+            if (offer == null) {
+                silent.add(id);
+                continue;
+            }
+            WalRecord copy = proven(index);
+            if (copy != null) {
+                return copy;
+            }
+        }
+        readLocal(index, to);
+        return proven(index);
+    }
+
+    private void readLocal(long index, long to) {
+        if (!localFailed && (local == null || index >= local.end())) {
+            try {
+                local = RepairResponse.of(store, index, to);
+            } catch (IOException e) {
+                LOG.debug("cannot search this member's own files for entry {}", index, e);
+                localFailed = true;
+            }
+        }
+    }
+
+    /** Looks at all answers so far, because one member may have the copy and another the terms that prove it. */
+    private @Nullable WalRecord proven(long index) {
+        long committed = store.log().getLastCommittedIndex();
+        List<TermIndex> own = ownEntries(index);
+        return answers()
+                .flatMap(offer -> offer.copies(index)
+                        .filter(copy -> copy.tag() != EntryTag.ACCEPTED_LOSS && offer.proves(copy, committed, own)))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns entries of the log to which this member's entry belongs. If it is committed, that is what all members have committed. */
+    private List<TermIndex> ownEntries(long index) {
+        return index > store.log().getLastCommittedIndex()
+                ? samples
+                : Stream.concat(samples.stream(), offers.values().stream().flatMap(offer -> offer.terms().stream()))
+                        .toList();
+    }
+
+    /**
+     * Whether every member has answered that it lacks the entry, and none can have dropped it for a trim that is still to come here.
+     * A copy that can be neither proved nor ruled out keeps the entry from counting as lost.
+     */
+    boolean isLost(long index) {
+        long applied = store.applied();
+        List<TermIndex> own = ownEntries(index);
+        return offers.size() == ids.size()
+                && offered(index)
+                        .allMatch(copy -> copy.tag() == EntryTag.ACCEPTED_LOSS || RepairResponse.rulesOut(copy, own))
+                && offers.values().stream().allMatch(offer -> offer.snapshot() <= applied || offer.snapshot() < index);
+    }
+
+    /** Whether an operator has accepted the loss of the entry at another member. */
+    boolean isAccepted(long index) {
+        return offered(index).anyMatch(entry -> entry.tag() == EntryTag.ACCEPTED_LOSS);
+    }
+
+    /** Whether another member leads, and has a snapshot that covers the entry. */
+    boolean isInLeadersSnapshot(long index) {
+        RepairResponse offer = offers.get(others.leader());
+        return offer != null && offer.snapshot() >= index;
+    }
+
+    private Stream<WalRecord> offered(long index) {
+        return answers().flatMap(offer -> offer.copies(index));
+    }
+
+    private Stream<RepairResponse> answers() {
+        return Stream.concat(offers.values().stream(), Stream.ofNullable(local));
+    }
+}

@@ -1,0 +1,112 @@
+package io.walnut.node.raft.storage;
+
+import io.walnut.node.raft.vote.LeaderFields;
+import io.walnut.node.raft.vote.LostEntryDetector;
+import java.io.IOException;
+import java.util.Objects;
+import java.util.function.LongSupplier;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Connects a log with its {@link LostEntryDetector}: each asks the other through this class. */
+public final class AcknowledgedEntries implements LostEntryDetector.Log {
+    private static final Logger LOG = LoggerFactory.getLogger(AcknowledgedEntries.class);
+
+    private final String name;
+    private final VisibleEntries visible;
+    private final FlushIndex flushed;
+    private final LongSupplier committed;
+    private final LongSupplier term;
+    private volatile @Nullable LostEntryDetector keeper;
+    private volatile boolean dropping;
+
+    AcknowledgedEntries(
+            String name, VisibleEntries visible, FlushIndex flushed, LongSupplier committed, LongSupplier term) {
+        this.name = name;
+        this.visible = visible;
+        this.flushed = flushed;
+        this.committed = committed;
+        this.term = term;
+    }
+
+    // ---- asked by the keeper
+
+    @Override
+    public @Nullable TermIndex committed() {
+        return visible.termIndex(Math.min(committed.getAsLong(), flushed.get()));
+    }
+
+    @Override
+    public @Nullable TermIndex entry(long index) {
+        return visible.termIndex(index);
+    }
+
+    @Override
+    public boolean holds(TermIndex entry) {
+        if (dropping) {
+            return false;
+        }
+        if (entry.getIndex() >= visible.bounds().first() && visible.isUnreadable(entry.getIndex())) {
+            // The member abstains until the entry is repaired, and loses its vote if it has to drop it.
+            TermIndex next = visible.termIndex(visible.damage.entries().skip(entry.getIndex()));
+            return next != null && next.getTerm() >= entry.getTerm();
+        }
+        // Entries that are no longer visible are in the latest snapshot.
+        return entry.getIndex() < visible.bounds().first()
+                || (entry.getIndex() <= flushed.get() && entry.equals(visible.termIndex(entry.getIndex())));
+    }
+
+    @Override
+    public long term() {
+        return term.getAsLong();
+    }
+
+    // ---- asked of the keeper
+
+    /** Sets the keeper, which is closed with the log. */
+    public void keptBy(LostEntryDetector promises) {
+        keeper = promises;
+    }
+
+    boolean forbidReplacing(long index) {
+        LostEntryDetector promises = keeper;
+        return promises != null && promises.forbidsReplacing(index);
+    }
+
+    /** Durably gives up the vote, and then drops entries that this member may have acknowledged. They cannot win it back meanwhile. */
+    void withoutVote(FlushIndex.WalChange drop) throws IOException {
+        dropping = true;
+        try {
+            Objects.requireNonNull(keeper).forfeitVote();
+            drop.run();
+        } finally {
+            dropping = false;
+        }
+    }
+
+    void close(boolean inOrder) {
+        LostEntryDetector promises = keeper;
+        if (promises != null) {
+            promises.close(inOrder);
+        }
+    }
+
+    /** Adds a {@link LeaderFields} to a request for a follower. */
+    public AppendEntriesRequestProto withNote(
+            AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched) {
+        LostEntryDetector promises = keeper;
+        try {
+            TermIndex last = visible.lastTermIndex();
+            if (promises == null || last == null) {
+                return request;
+            }
+            return promises.noteFor(follower, matched, last).addTo(request);
+        } catch (IllegalStateException e) {
+            LOG.debug("{}: no note for {}, because a term cannot be read", name, follower, e);
+            return request;
+        }
+    }
+}

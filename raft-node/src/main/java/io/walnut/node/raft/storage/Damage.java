@@ -1,0 +1,179 @@
+package io.walnut.node.raft.storage;
+
+import io.walnut.wal.Gap;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.WalException;
+import io.walnut.wal.WalGapException;
+import io.walnut.wal.WalIoException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The entries of the WAL that this member needs and cannot read now. Each place is logged once. Thread-safe. */
+public final class Damage {
+    private static final Logger LOG = LoggerFactory.getLogger(Damage.class);
+
+    /** Further places extend the last one. A repair finds out what is really damaged. */
+    private static final int MAX_PLACES = 1_000;
+
+    private final String where;
+    private final AtomicBoolean suspected = new AtomicBoolean();
+    private final AtomicLong suspectedEntry = new AtomicLong(-1);
+    private final AtomicLong findings = new AtomicLong();
+    private volatile OffsetRanges entries = OffsetRanges.NONE; // changed with this locked
+    private volatile boolean repairable;
+    private final AtomicBoolean awaited = new AtomicBoolean();
+    private final AtomicLong uncheckedLogs = new AtomicLong();
+    private Set<String> asked = Set.of(); // guarded by this
+
+    private volatile Runnable listener = () -> {};
+
+    public Damage(String where) {
+        this.where = where;
+    }
+
+    @FunctionalInterface
+    public interface Read<T> {
+        T read() throws WalException;
+    }
+
+    /** Reads an entry that is needed. If it is damaged or missing, records that and throws a {@link WalCorruptException}. */
+    public <T> T noticing(long index, Read<T> read) throws WalException {
+        try {
+            return read.read();
+        } catch (WalGapException e) {
+            LsnRange entry = new LsnRange(index, index + 1);
+            String message = "entry " + index + " of " + where + " is missing";
+            found(e.gap().kind() == Gap.Kind.LOST ? e.gap().lsns() : entry, message);
+            throw new WalCorruptException(message + ". " + WalCorruptException.ADVICE, entry, e);
+        } catch (WalCorruptException | WalIoException e) {
+            if (repairable || e instanceof WalCorruptException) {
+                found(new LsnRange(index, index + 1), String.valueOf(e.getMessage()));
+            }
+            throw e;
+        }
+    }
+
+    /** Records a damaged range. */
+    public synchronized void found(LsnRange range, String what) {
+        if (entries.skip(range.from()) >= range.to()) {
+            return;
+        }
+        long from = range.from();
+        long to = range.to();
+        if (entries.size() >= MAX_PLACES) {
+            long end = entries.to(entries.size() - 1);
+            from = Math.min(from, end);
+            to = Math.max(to, end);
+        } else if (entries.skipBack(from) == from) {
+            LOG.warn("wal={} damaged lsn={}: {}", where, from, what);
+        }
+        entries = entries.union(new OffsetRanges.Builder().add(from, to).build());
+        findings.incrementAndGet();
+        asked = Set.of();
+        listener.run();
+    }
+
+    /** Records that of the entries in {@code [from, to)} only these are damaged. */
+    public synchronized void narrow(long from, long to, OffsetRanges left) {
+        entries = entries.within(0, from).union(left.within(from, to)).union(entries.within(to, Long.MAX_VALUE));
+    }
+
+    public OffsetRanges entries() {
+        return entries;
+    }
+
+    /** Returns the number of places that are damaged now. */
+    public int places() {
+        return entries.size();
+    }
+
+    /** Returns the first damaged entry from {@code index} on, or {@link Long#MAX_VALUE}. */
+    public long firstFrom(long index) {
+        return entries.next(index);
+    }
+
+    /** Returns a number that grows whenever new damage is found. */
+    public long findings() {
+        return findings.get();
+    }
+
+    /**
+     * Whether a snapshot may replace the log of a follower. It may not until the repair has asked that follower for the entries that are
+     * missing here, which it then does soon. A follower of an older version does not keep its {@linkplain DroppedSegments old log}.
+     */
+    public synchronized boolean allowsSnapshotFor(String follower) {
+        boolean allowed = uncheckedLogs.get() == 0 && (places() == 0 || asked.contains(follower));
+        awaited.compareAndSet(false, !allowed);
+        return allowed;
+    }
+
+    /** Records the members that have been asked for every damaged entry, unless more damage was found meanwhile. */
+    public synchronized void asked(Set<String> members, long findingsBefore) {
+        asked = findings() == findingsBefore ? members : Set.of();
+    }
+
+    /** Records that a follower needs an entry which cannot be read. The repair then runs again soon. */
+    public void holdsUpFollower() {
+        awaited.set(true);
+    }
+
+    /** Returns whether a follower has had to wait since the last call. */
+    public boolean takeAwaited() {
+        return awaited.getAndSet(false);
+    }
+
+    /** Asks for a search for live entries in the gaps of an installed snapshot. */
+    void replacedLog() {
+        if (repairable) {
+            uncheckedLogs.incrementAndGet();
+            listener.run();
+        }
+    }
+
+    /** How many opened or installed logs have not been searched for live entries in gaps yet. */
+    public AtomicLong uncheckedLogs() {
+        return uncheckedLogs;
+    }
+
+    /**
+     * Asks for a scrub, because a copy of a segment was damaged.
+     *
+     * @param entry an entry of that segment, if it is known
+     */
+    public void suspect(OptionalLong entry) {
+        entry.ifPresent(suspectedEntry::set);
+        suspected.set(true);
+        listener.run();
+    }
+
+    /** Returns the entry that {@link #suspect} was last given, once. */
+    public OptionalLong takeSuspectedEntry() {
+        long entry = suspectedEntry.getAndSet(-1);
+        return entry < 0 ? OptionalLong.empty() : OptionalLong.of(entry);
+    }
+
+    /** Returns whether {@link #suspect} was called since the last call. */
+    public boolean takeSuspicion() {
+        return suspected.getAndSet(false);
+    }
+
+    /** Whether there are other members to ask. Without them, a log that lacks an entry after the snapshot is not opened. */
+    public boolean isRepairable() {
+        return repairable;
+    }
+
+    public void repairable(boolean hasOthers) {
+        repairable = hasOthers;
+    }
+
+    /** Sets what is run when new damage is found. It must return at once. */
+    public void onFound(Runnable wake) {
+        listener = wake;
+    }
+}

@@ -1,0 +1,32 @@
+package io.walnut.node.raft.storage;
+
+import io.walnut.node.raft.entry.ProtoFieldScanner;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+
+/** Decodes an entry from the payload of a WAL record, which is the serialized {@code LogEntryProto} alone. */
+public final class EntryBytes {
+    private EntryBytes() {}
+
+    /** Parses an entry. Its bytes fields may refer to {@code payload}, which must not change afterwards. */
+    public static LogEntryProto decode(ByteBuffer payload) throws IOException {
+        CodedInputStream in = UnsafeByteOperations.unsafeWrap(payload).newCodedInput();
+        in.enableAliasing(true);
+        return LogEntryProto.parseFrom(in);
+    }
+
+    /**
+     * Finds the command in a serialized entry without parsing the rest.
+     *
+     * @return a slice of {@code entry}, or empty if it holds no command, but a configuration or a commit index
+     */
+    public static Optional<ByteBuffer> command(ByteBuffer entry) {
+        return ProtoFieldScanner.find(entry, LogEntryProto.STATEMACHINELOGENTRY_FIELD_NUMBER)
+                .flatMap(part -> ProtoFieldScanner.find(part, StateMachineLogEntryProto.LOGDATA_FIELD_NUMBER));
+    }
+}

@@ -1,0 +1,58 @@
+package io.walnut.node.raft.storage;
+
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogEntryHeader;
+
+/**
+ * The tag of an entry's record in the WAL: {@code term << 8 | kind}, where the kind is the Protobuf field number of the
+ * entry's body. It lets recovery and term lookups do without parsing Protobuf.
+ */
+public final class EntryTag {
+    /** The tag of the empty record that takes the place of an entry whose loss was accepted. No entry has term 0. */
+    public static final long ACCEPTED_LOSS = 0;
+
+    private EntryTag() {}
+
+    public static long of(LogEntryProto entry) {
+        return of(entry.getTerm(), entry.getLogEntryBodyCase());
+    }
+
+    static long of(long term, LogEntryBodyCase kind) {
+        return term << 8 | kind.getNumber();
+    }
+
+    /** Returns the entry's term. */
+    public static long term(long tag) {
+        return tag >>> 8;
+    }
+
+    /** Returns the entry's kind as a word for output. */
+    public static String kindName(long tag) {
+        return switch (kind(tag)) {
+            case STATEMACHINELOGENTRY -> "state-machine";
+            case CONFIGURATIONENTRY -> "configuration";
+            case METADATAENTRY -> "metadata";
+            case LOGENTRYBODY_NOT_SET -> "unknown"; // no entry has this tag
+        };
+    }
+
+    /** Whether a node may have written this tag. Other programs that use the WAL have tags of their own. */
+    public static boolean isOfNode(long tag) {
+        return term(tag) > 0 && kind(tag) != LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
+    }
+
+    static LogEntryBodyCase kind(long tag) {
+        LogEntryBodyCase kind = LogEntryBodyCase.forNumber((int) (tag & 0xff));
+        return kind == null ? LogEntryBodyCase.LOGENTRYBODY_NOT_SET : kind;
+    }
+
+    static TermIndex termIndex(long tag, long index) {
+        return TermIndex.valueOf(term(tag), index);
+    }
+
+    static LogEntryHeader header(long tag, long index) {
+        return LogEntryHeader.valueOf(termIndex(tag, index), kind(tag));
+    }
+}

@@ -1,0 +1,181 @@
+package io.walnut.node.raft.storage;
+
+import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.metrics.AppendTraces;
+import io.walnut.node.raft.storage.VisibleEntries.Bounds;
+import io.walnut.wal.DurableListener;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalException;
+import io.walnut.wal.WalStorageFullException;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The last entry that is durable, and the futures of later ones. When entries become durable, first the index moves, then the
+ * division is told, which lets a leader count itself, and then the futures complete. Thread-safe.
+ */
+final class FlushIndex {
+    private static final Logger LOG = LoggerFactory.getLogger(FlushIndex.class);
+    /** Not the common pool, whose few threads others may block. */
+    private static final Executor ASIDE = Thread::startVirtualThread;
+
+    private final Wal wal;
+    private final VisibleEntries visible;
+    private final Runnable commitEvent;
+    private final PendingWrites pending = new PendingWrites();
+    final AppendTraces traces = new AppendTraces();
+
+    /** Grows before and after entries are removed or replaced, so it is odd meanwhile. */
+    final AtomicLong shrinks = new AtomicLong();
+    /** The thread that is in {@link #sync}, and tells the division itself. */
+    private volatile @Nullable Thread syncing;
+
+    private boolean shrinking; // guarded by this
+    private volatile long index = RaftLog.INVALID_LOG_INDEX; // changed with this locked
+
+    /** @param commitEvent tells the division that the index has moved; may wait for the lock of the log */
+    FlushIndex(Wal wal, VisibleEntries visible, Runnable commitEvent) {
+        this.wal = wal;
+        this.visible = visible;
+        this.commitEvent = commitEvent;
+    }
+
+    long get() {
+        return index;
+    }
+
+    /** To be called once, when the log is opened. */
+    synchronized void start(long durable) {
+        index = durable;
+    }
+
+    CompletableFuture<Long> whenDurable(long entry) {
+        CompletableFuture<Long> future = pending.add(entry);
+        if (index >= entry) {
+            pending.completeUpTo(index);
+        }
+        return future;
+    }
+
+    /** See {@link WalRaftLog#sync}. */
+    void sync() {
+        syncing = Thread.currentThread();
+        try {
+            long end = wal.endLsn();
+            if (wal.durableLsn() < end) {
+                wal.awaitDurable(end - 1);
+            }
+        } catch (WalException e) {
+            // A truncation or the close has synced everything, or the listener hears of the failure.
+            LOG.debug("a sync was not completed", e);
+        } finally {
+            syncing = null;
+        }
+    }
+
+    /** Moves with the WAL from now on. */
+    void followWal(Consumer<WalException> onPoisoned) {
+        wal.addDurableListener(new DurableListener() {
+            @Override
+            public void onDurable(long durableLsn) {
+                advance();
+            }
+
+            @Override
+            public void onPoisoned(WalException cause) {
+                onPoisoned.accept(cause);
+            }
+        });
+    }
+
+    /** Called by the thread of the WAL that has synced, in order. Never called with the write lock of the log. */
+    private void advance() {
+        Runnable completion;
+        synchronized (this) {
+            if (shrinking) {
+                return;
+            }
+            long durable = Math.min(wal.durableLsn() - 1, visible.last());
+            if (durable <= index) {
+                return;
+            }
+            traces.reached(AppendTrace.Step.LOCAL_SYNC, durable);
+            index = durable;
+            completion = pending.takeUpTo(durable); // taken here, because later entries may wait under the same indexes
+        }
+        try {
+            if (!Thread.currentThread().equals(syncing)) {
+                commitEvent.run();
+            }
+        } finally {
+            completion.run();
+        }
+    }
+
+    /**
+     * To be called after entries have become visible: the WAL may have synced them before, when nobody could be told. Advances in
+     * another thread, because telling the division may wait for the lock that the caller holds.
+     */
+    void notice() {
+        if (Math.min(wal.durableLsn() - 1, visible.last()) > index) {
+            ASIDE.execute(this::advance);
+        }
+    }
+
+    void fail(Throwable cause) {
+        pending.fail(cause);
+    }
+
+    @FunctionalInterface
+    interface WalChange {
+        void run() throws IOException;
+    }
+
+    /**
+     * Changes the WAL so that it ends at {@code fresh.last} and everything left is durable. The index is lowered before the
+     * change and is never too high: if the change fails, entries in flight are not durable. Called with the write lock of the
+     * log.
+     *
+     * @throws WalStorageFullException if there is no room for the change; nothing has changed
+     */
+    void shrink(WalChange change, Bounds fresh, long newIndex) throws IOException {
+        Bounds old = visible.bounds();
+        long flushed;
+        long oldIndex;
+        synchronized (this) {
+            shrinking = true;
+            oldIndex = index;
+            flushed = Math.min(oldIndex, newIndex);
+            index = flushed;
+        }
+        shrinks.incrementAndGet();
+        visible.show(fresh);
+        try {
+            change.run();
+            visible.damage.narrow(newIndex + 1, Long.MAX_VALUE, OffsetRanges.NONE);
+            flushed = newIndex;
+        } catch (WalStorageFullException e) {
+            visible.show(old);
+            flushed = oldIndex;
+            throw e;
+        } finally {
+            shrinks.incrementAndGet();
+            synchronized (this) {
+                shrinking = false;
+                index = flushed;
+            }
+            notice(); // what became durable meanwhile was not reported; without room, the log is as it was
+        }
+        ASIDE.execute(commitEvent);
+        pending.completeUpTo(newIndex);
+        pending.completeFrom(newIndex + 1);
+    }
+}

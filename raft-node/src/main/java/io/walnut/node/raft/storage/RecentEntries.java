@@ -1,0 +1,91 @@
+package io.walnut.node.raft.storage;
+
+import io.walnut.node.raft.entry.Entry;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cache of the newest entries, bounded in bytes and number. A leader's appenders and the thread that applies entries read
+ * from it. It always holds the newest entry, whatever its size. One thread at a time writes; any thread reads without a lock.
+ */
+final class RecentEntries {
+    private static final long SPARE_BYTES = 1 << 20;
+    private static final int SPARE_ENTRIES = 128;
+
+    private final AtomicReferenceArray<@Nullable Entry> slots;
+    private final int mask;
+    private volatile long applied = -1;
+    private final long maxBytes;
+
+    // Owned by the writer. Invariant: exactly the entries in [first, end) are held.
+    private long first;
+    private long end;
+    private long bytes;
+
+    /** @param capacity a power of two */
+    RecentEntries(int capacity, long maxBytes, long firstIndex) {
+        this.slots = new AtomicReferenceArray<>(capacity);
+        this.mask = capacity - 1;
+        this.maxBytes = maxBytes;
+        this.first = firstIndex;
+        this.end = firstIndex;
+    }
+
+    /** Adds the entry, whose index must follow the last one. */
+    void put(Entry entry) {
+        long index = entry.index();
+        bytes += entry.size();
+        while (first < index && (bytes > maxBytes || index - first > mask || isSpare(index))) {
+            drop(first++);
+        }
+        slots.set((int) index & mask, entry.retain());
+        end = index + 1;
+    }
+
+    /** Notes that entries up to this index are applied. Any thread may call it. */
+    void applied(long index) {
+        applied = index;
+    }
+
+    /**
+     * Only a few applied entries stay, for a slower follower. A leader's entries also keep their parsed form, which the garbage collector
+     * copies while all threads wait.
+     */
+    private boolean isSpare(long newest) {
+        return first <= applied && (bytes > SPARE_BYTES || newest - first > SPARE_ENTRIES);
+    }
+
+    /** Forgets the entries from {@code index} on; the next put is at {@code index}. */
+    void truncate(long index) {
+        while (end > index && end > first) {
+            drop(--end);
+        }
+        if (end < first || end > index) {
+            reset(index);
+        }
+    }
+
+    /** Forgets everything; the next put is at {@code index}. */
+    void reset(long index) {
+        while (first < end) {
+            drop(first++);
+        }
+        first = index;
+        end = index;
+    }
+
+    /** The caller must release the result. */
+    @Nullable
+    Entry get(long index) {
+        Entry entry = slots.get((int) index & mask);
+        return entry != null && entry.index() == index && entry.tryRetain() ? entry : null;
+    }
+
+    private void drop(long index) {
+        Entry entry = slots.getAndSet((int) index & mask, null);
+        if (entry != null) {
+            bytes -= entry.size();
+            entry.close();
+        }
+    }
+}

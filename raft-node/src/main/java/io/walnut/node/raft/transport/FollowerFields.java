@@ -1,0 +1,147 @@
+package io.walnut.node.raft.transport;
+
+import io.walnut.node.raft.health.AlarmRules;
+import io.walnut.node.raft.health.ClusterClock;
+import io.walnut.node.raft.health.HealthReport;
+import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.LeaderSeam;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a follower says of itself in each answer to a heartbeat, in field numbers that Ratis does not use.
+ *
+ * @param stateVersion the newest version of the replicated state that it supports
+ * @param heapLimitBytes the heap that the state may take on it; 0 if it does not say
+ * @param vitals null from older versions
+ */
+public record FollowerFields(
+        boolean storageFull,
+        int stateVersion,
+        long heapLimitBytes,
+        @Nullable HealthReport vitals) {
+    private static final int STORAGE_FULL = 7421;
+    private static final int STATE_VERSION = 7422;
+    /** Repeated: the components of {@link HealthReport} in their order. */
+    private static final int VITALS = 7423;
+
+    /** In KiB. */
+    private static final int HEAP_LIMIT = 7426;
+
+    /** Returns an interceptor that adds the current note to this member's answers. */
+    public static PeerCall.Interceptor from(Supplier<FollowerFields> self) {
+        return (call, next) -> call.lane() == Lane.DATA
+                ? next.handle(call)
+                : next.handle(call)
+                        .thenApply(answer -> answer instanceof AppendEntriesReplyProto reply
+                                ? self.get().addTo(reply)
+                                : answer);
+    }
+
+    /** Returns the last notes of a leader's followers, by id. One that no longer answers is included only if its disk was full. */
+    public static Map<String, FollowerFields> heardBy(RaftServer.Division division) {
+        Map<String, FollowerFields> notes = new TreeMap<>();
+        LeaderState leader = LeaderSeam.ready(division);
+        for (LogAppender appender : leader == null ? List.<LogAppender>of() : LeaderSeam.appenders(leader)) {
+            Heartbeats follower = ((FollowerAppender) appender).heartbeats;
+            FollowerFields note = follower.note();
+            if (note != null && (note.storageFull || !follower.isFailing())) {
+                notes.put(appender.getFollowerId().toString(), note);
+            }
+        }
+        return notes;
+    }
+
+    /** Returns all followers of a leader, whether they answer or not. */
+    public static List<AlarmRules.Reading> readings(RaftServer.Division division) {
+        List<AlarmRules.Reading> readings = new ArrayList<>();
+        LeaderState leader = LeaderSeam.ready(division);
+        for (LogAppender appender : leader == null ? List.<LogAppender>of() : LeaderSeam.appenders(leader)) {
+            Heartbeats follower = ((FollowerAppender) appender).heartbeats;
+            FollowerFields note = follower.isFailing() ? null : follower.note();
+            readings.add(new AlarmRules.Reading(
+                    appender.getFollowerId().toString(),
+                    division.getRaftConf().getPeer(appender.getFollowerId()) != null,
+                    note != null,
+                    appender.getFollower().getMatchIndex(),
+                    note == null ? null : note.vitals));
+        }
+        return readings;
+    }
+
+    /** Returns the clocks of a leader's voting followers, or null unless the member is a ready leader. */
+    public static ClusterClock.@Nullable Survey clocks(RaftServer.Division division) {
+        long term = division.getInfo().getCurrentTerm();
+        LeaderState leader = LeaderSeam.ready(division);
+        if (leader == null) {
+            return null;
+        }
+        List<ClusterClock.Voter> voters = new ArrayList<>();
+        for (LogAppender appender : LeaderSeam.appenders(leader)) {
+            if (division.getRaftConf().getPeer(appender.getFollowerId()) != null) {
+                Heartbeats follower = ((FollowerAppender) appender).heartbeats;
+                voters.add(new ClusterClock.Voter(follower.clock(), follower.isFailing(), follower::trigger));
+            }
+        }
+        // A leader that steps down drops its appenders, and would look like the only voter.
+        return leader.equals(LeaderSeam.ready(division)) ? new ClusterClock.Survey(term, voters) : null;
+    }
+
+    static ClusterClock.@Nullable Report clockOf(AppendEntriesReplyProto reply, long askedNanos, long answeredNanos) {
+        List<Long> parts = reply.getUnknownFields().getField(VITALS).getVarintList();
+        return parts.size() < 5 ? null : new ClusterClock.Report(parts.get(3), askedNanos, answeredNanos);
+    }
+
+    private AppendEntriesReplyProto addTo(AppendEntriesReplyProto reply) {
+        var fields = UnknownFieldSet.newBuilder()
+                .mergeVarintField(STORAGE_FULL, storageFull ? 1 : 0)
+                .mergeVarintField(STATE_VERSION, stateVersion)
+                .mergeVarintField(HEAP_LIMIT, Math.clamp(heapLimitBytes >> 10, 0, Integer.MAX_VALUE));
+        if (vitals != null) {
+            fields.addField(
+                    VITALS,
+                    UnknownFieldSet.Field.newBuilder()
+                            .addVarint(vitals.troubles())
+                            .addVarint(vitals.syncMicros())
+                            .addVarint(vitals.slowSyncs() ? 1 : 0)
+                            .addVarint(vitals.clockMs())
+                            .addVarint(vitals.alarmsHash())
+                            .build());
+        }
+        return reply.toBuilder().setUnknownFields(fields.build()).build();
+    }
+
+    /** The times are those of the leader's clock. */
+    static FollowerFields of(AppendEntriesReplyProto reply, long askedMs, long answeredMs) {
+        List<Long> parts = reply.getUnknownFields().getField(VITALS).getVarintList();
+        HealthReport vitals = parts.size() < 5
+                ? null
+                : new HealthReport(
+                                parts.get(0).intValue(),
+                                parts.get(1),
+                                parts.get(2) != 0,
+                                parts.get(3),
+                                parts.get(4).intValue())
+                        .heardBetween(askedMs, answeredMs);
+        return new FollowerFields(
+                field(reply, STORAGE_FULL) != 0,
+                field(reply, STATE_VERSION),
+                (long) field(reply, HEAP_LIMIT) << 10,
+                vitals);
+    }
+
+    private static int field(AppendEntriesReplyProto reply, int number) {
+        List<Long> values = reply.getUnknownFields().getField(number).getVarintList();
+        return values.isEmpty() ? 0 : values.getFirst().intValue();
+    }
+}

@@ -1,0 +1,79 @@
+package io.walnut.node.raft.vote;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.zip.CRC32C;
+
+/**
+ * Our own copy of a member's term and vote, with a checksum and the identity of the member. Stored in the file {@code votes}:
+ *
+ * <pre>
+ *  0        4        8                24        24+p     32+p       32+p+v
+ *  +--------+--------+----------------+---------+--------+----------+-- - -
+ *  | CRC32C | "WVT1" | group id       | peer id | term   | vote for | previous: term, vote for
+ *  |        |        | 16 bytes       | p bytes | 8      | v bytes  |
+ *  +--------+--------+----------------+---------+--------+----------+-- - -
+ * </pre>
+ *
+ * Little endian. Peer id and vote are strings: the length in bytes (u32), then the UTF-8 bytes. The CRC covers everything after
+ * itself.
+ *
+ * @param previous what Ratis's own file held when this copy was written. It distinguishes a crash between the writes of the two
+ *     copies from damage.
+ */
+record VoteFile(UUID groupId, String peerId, Vote current, Vote previous) {
+    static final int MAGIC = 0x31545657; // "WVT1"
+    private static final int MAX_STRING_BYTES = 1024;
+
+    ByteBuffer encode() {
+        byte[] peer = utf8(peerId);
+        byte[] now = utf8(current.votedFor());
+        byte[] before = utf8(previous.votedFor());
+        ByteBuffer bytes = ByteBuffer.allocate(4 + 4 + 16 + 4 + peer.length + 2 * (8 + 4) + now.length + before.length)
+                .order(ByteOrder.LITTLE_ENDIAN);
+        bytes.position(4);
+        bytes.putInt(MAGIC).putLong(groupId.getMostSignificantBits()).putLong(groupId.getLeastSignificantBits());
+        bytes.putInt(peer.length).put(peer);
+        bytes.putLong(current.term()).putInt(now.length).put(now);
+        bytes.putLong(previous.term()).putInt(before.length).put(before);
+        bytes.putInt(0, crc(bytes.duplicate().position(4).limit(bytes.capacity())));
+        return bytes.flip();
+    }
+
+    /** Returns nothing if the bytes are damaged or not a vote. */
+    static Optional<VoteFile> decode(ByteBuffer file) {
+        ByteBuffer bytes = file.slice().order(ByteOrder.LITTLE_ENDIAN);
+        if (bytes.remaining() < 8 || bytes.getInt() != crc(bytes.duplicate()) || bytes.getInt() != MAGIC) {
+            return Optional.empty();
+        }
+        UUID group = new UUID(bytes.getLong(), bytes.getLong());
+        String peer = string(bytes);
+        Vote current = new Vote(bytes.getLong(), string(bytes));
+        Vote previous = new Vote(bytes.getLong(), string(bytes));
+        return Optional.of(new VoteFile(group, peer, current, previous));
+    }
+
+    private static byte[] utf8(String text) {
+        byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+        if (bytes.length > MAX_STRING_BYTES) {
+            throw new IllegalArgumentException(
+                    "the peer id has " + bytes.length + " bytes, but at most " + MAX_STRING_BYTES + " are allowed");
+        }
+        return bytes;
+    }
+
+    private static String string(ByteBuffer bytes) {
+        byte[] text = new byte[bytes.getInt()];
+        bytes.get(text);
+        return new String(text, StandardCharsets.UTF_8);
+    }
+
+    private static int crc(ByteBuffer bytes) {
+        CRC32C crc = new CRC32C();
+        crc.update(bytes);
+        return (int) crc.getValue();
+    }
+}

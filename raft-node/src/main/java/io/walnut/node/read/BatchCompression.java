@@ -1,0 +1,70 @@
+package io.walnut.node.read;
+
+import io.walnut.wal.compress.Codec;
+import io.walnut.wal.compress.Compressor;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+
+/**
+ * Compresses a batch before it enters the Raft log, so that it takes less room on all disks and between the nodes. No batch of
+ * records begins with a zero byte, which therefore marks a compressed one:
+ *
+ * <pre>
+ *  0 u8 | codec u8 | original length u32, little endian | compressed bytes
+ * </pre>
+ */
+public final class BatchCompression {
+    private static final int HEADER_BYTES = 1 + 1 + 4;
+    private static final int SMALLEST_BYTES = 64;
+    private static final int LARGEST_BYTES = 16 << 20;
+    private static final int ZSTD_LEVEL = 3;
+
+    private BatchCompression() {}
+
+    /** Returns the batch itself if the codec is 0, or would not make it smaller. */
+    public static ByteBuffer compress(ByteBuffer batch, long codec) {
+        if (codec == 0 || batch.remaining() < SMALLEST_BYTES) {
+            return batch;
+        }
+        byte[] source = copy(batch.duplicate());
+        try (Compressor compressor = codec == Codec.LZ4 ? Compressor.lz4() : Compressor.zstd(ZSTD_LEVEL)) {
+            byte[] target = new byte[HEADER_BYTES + compressor.largest(source.length)];
+            ByteBuffer.wrap(target)
+                    .order(ByteOrder.LITTLE_ENDIAN)
+                    .put((byte) 0)
+                    .put((byte) compressor.codec())
+                    .putInt(source.length);
+            int length = HEADER_BYTES + compressor.compress(source, source.length, target, HEADER_BYTES);
+            // A copy, because the limits of appends in flight count only these bytes.
+            return length < source.length ? ByteBuffer.wrap(Arrays.copyOf(target, length)) : batch;
+        }
+    }
+
+    /** Returns the bytes that the writer of a stored batch sent. */
+    static ByteBuffer expand(ByteBuffer stored) throws IOException {
+        if (stored.remaining() < HEADER_BYTES || stored.get(stored.position()) != 0) {
+            return stored;
+        }
+        ByteBuffer in = stored.slice().order(ByteOrder.LITTLE_ENDIAN).position(1);
+        int codec = in.get();
+        int length = in.getInt();
+        if (length < 0 || length > LARGEST_BYTES) {
+            throw new IOException(
+                    "a compressed batch has the length " + length + "; expected at most " + LARGEST_BYTES);
+        }
+        byte[] source = copy(in);
+        byte[] batch = new byte[length];
+        if (!Codec.decompress(codec, source, source.length, batch, length)) {
+            throw new IOException("a batch cannot be decompressed with codec " + codec);
+        }
+        return ByteBuffer.wrap(batch);
+    }
+
+    private static byte[] copy(ByteBuffer source) {
+        byte[] bytes = new byte[source.remaining()];
+        source.get(bytes);
+        return bytes;
+    }
+}

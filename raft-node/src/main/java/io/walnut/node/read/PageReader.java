@@ -1,0 +1,198 @@
+package io.walnut.node.read;
+
+import io.walnut.node.read.RecordPage.Run;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.BatchReader;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.MalformedRecordException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the records of logs page by page, without those that are compacted or do not match a filter. Thread-safe. */
+public final class PageReader {
+    private static final int MOST_BATCHES = 1024;
+
+    /** A page ends after so many runs or gaps, even within a batch, so that their framing fits into a message. */
+    private static final int MOST_RUNS = 4096;
+
+    private final Supplier<LogIndex> index;
+    private final BatchReader.Source commands;
+
+    /**
+     * What to read. A page has at least one batch if there is one, even if that exceeds a limit.
+     *
+     * @param toOffset above {@code fromOffset}, and not beyond the end of the log
+     * @param maxBytes of the batches that are examined, whether their records match or not
+     * @param filter null for all records
+     */
+    public record Query(
+            long fromOffset,
+            long toOffset,
+            long maxRecords,
+            long maxBytes,
+            @Nullable Predicate<BatchView> filter) {}
+
+    /** Thrown if the first batch of a page cannot be read. */
+    public static final class UnreadableException extends IOException {
+        private static final long serialVersionUID = 1L;
+        public final long endOffset;
+
+        UnreadableException(long endOffset, IOException cause) {
+            super(cause.getMessage(), cause);
+            this.endOffset = endOffset;
+        }
+    }
+
+    public PageReader(Supplier<LogIndex> index, BatchReader.Source commands) {
+        this.index = index;
+        this.commands = commands;
+    }
+
+    /** Returns the index as it is now. After a snapshot has been installed, this is another object. */
+    public LogIndex index() {
+        return index.get();
+    }
+
+    /** Reads a page. Empty if the log is gone, or the first offset was trimmed. */
+    public Optional<RecordPage> read(long logId, Query query) throws UnreadableException {
+        LogIndex.Span span = span(logId, query).orElse(null);
+        if (span == null || query.fromOffset < span.log().startOffset()) {
+            return Optional.empty();
+        }
+        OffsetRanges removed = span.compaction().removed();
+        BatchReader reader = new BatchReader(commands, logId);
+        List<Run> runs = new ArrayList<>();
+        long next = removed.skip(query.fromOffset);
+        long records = 0;
+        long bytes = 0;
+        int pieces = 0;
+        for (BatchLocation batch : span.batches()) {
+            if (batch.endOffset() <= next) {
+                continue;
+            }
+            if (batch.baseOffset() > next
+                    || next >= query.toOffset
+                    || records >= query.maxRecords
+                    || pieces >= MOST_RUNS) {
+                break;
+            }
+            List<Run> parts = new ArrayList<>(1);
+            try {
+                AppendItem item = reader.read(batch);
+                Run whole = new Run(
+                        batch.baseOffset(),
+                        batch.count(),
+                        batch.timestampMs(),
+                        BatchCompression.expand(item.bytes()),
+                        item.crc32c());
+                if (bytes > 0 && bytes + whole.bytes().remaining() > query.maxBytes) {
+                    break;
+                }
+                int gaps = removed.within(batch.baseOffset(), batch.endOffset()).size();
+                if (query.filter == null && gaps == 0) {
+                    parts.add(whole);
+                    next = batch.endOffset();
+                } else {
+                    next = cut(whole, next, removed, query, parts);
+                    pieces += parts.size() + gaps;
+                }
+                bytes += whole.bytes().remaining();
+            } catch (IOException e) {
+                if (next > query.fromOffset) {
+                    break; // the reader gets what lies before it
+                }
+                throw new UnreadableException(batch.endOffset(), e);
+            }
+            for (Run run : parts) {
+                runs.add(run);
+                records += run.recordsFrom(query.fromOffset);
+            }
+            next = removed.skip(next);
+        }
+        return Optional.of(new RecordPage(runs, removed.within(query.fromOffset, next), next));
+    }
+
+    private Optional<LogIndex.Span> span(long logId, Query query) throws UnreadableException {
+        // Each batch has a record. One more, because the first batch may have none left at or after the offset.
+        long records =
+                Math.min(query.toOffset - query.fromOffset, query.filter == null ? query.maxRecords : MOST_BATCHES);
+        int batches = Math.clamp(records, 1, MOST_BATCHES - 1) + 1;
+        LogIndex current = index();
+        try {
+            return current.span(logId, query.fromOffset, batches);
+        } catch (UncheckedIOException e) {
+            if (!index().equals(current)) { // a snapshot was installed
+                return span(logId, query);
+            }
+            if (batches > 2) { // the reader gets what lies before the damage
+                return span(logId, new Query(query.fromOffset, query.toOffset, (batches - 1) / 2, 0, null));
+            }
+            throw new UnreadableException(query.fromOffset + 1, Objects.requireNonNull(e.getCause()));
+        }
+    }
+
+    /** Adds the runs of wanted records of a batch to {@code parts}, from an offset on. Returns the offset at which it stopped. */
+    private static long cut(Run whole, long from, OffsetRanges removed, Query query, List<Run> parts)
+            throws IOException {
+        long end = whole.baseOffset() + whole.count();
+        OffsetRanges gaps = removed.within(from, end);
+        if (gaps.size() > MOST_RUNS) {
+            end = gaps.from(MOST_RUNS);
+        }
+        BatchView record = new BatchView().over(whole.bytes());
+        long offset = whole.baseOffset();
+        int position = 0;
+        long runOffset = offset;
+        int runPosition = 0;
+        try {
+            while (offset < end && parts.size() < MOST_RUNS && record.next()) {
+                if (offset < from
+                        || gaps.skip(offset) > offset
+                        || (query.filter != null && !query.filter.test(record))) {
+                    addRun(whole, runOffset, offset, runPosition, position, parts);
+                    runOffset = offset + 1;
+                    runPosition = record.end();
+                }
+                offset++;
+                position = record.end();
+            }
+        } catch (MalformedRecordException e) {
+            // Valid Protobuf that the record codec does not know, such as a group. The rest goes to the reader as it
+            // is.
+            offset = whole.baseOffset() + whole.count();
+            position = whole.bytes().remaining();
+        }
+        addRun(whole, runOffset, offset, runPosition, position, parts);
+        // Last, so that the new checksums cannot cover bytes that were altered after this check.
+        if (crc32c(whole.bytes()) != whole.crc32c()) {
+            throw new IOException(
+                    "the batch at offset " + whole.baseOffset() + " does not have the checksum of its writer");
+        }
+        return offset;
+    }
+
+    private static void addRun(Run whole, long from, long to, int fromPosition, int toPosition, List<Run> parts) {
+        if (to > from) {
+            ByteBuffer bytes = whole.bytes().slice(whole.bytes().position() + fromPosition, toPosition - fromPosition);
+            parts.add(new Run(from, (int) (to - from), whole.timestampMs(), bytes, crc32c(bytes)));
+        }
+    }
+
+    private static int crc32c(ByteBuffer bytes) {
+        CRC32C crc = new CRC32C();
+        crc.update(bytes.duplicate());
+        return (int) crc.getValue();
+    }
+}

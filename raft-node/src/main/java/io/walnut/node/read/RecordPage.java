@@ -1,0 +1,34 @@
+package io.walnut.node.read;
+
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.ByteBuffer;
+import java.util.List;
+
+/**
+ * A part of a log, as one message brings it to a reader.
+ *
+ * @param runs the records, in order. The first run may begin before the offset that was asked for
+ * @param compacted the offsets of this part whose records a compaction has removed
+ * @param nextOffset where the next page begins
+ */
+public record RecordPage(List<Run> runs, OffsetRanges compacted, long nextOffset) {
+    /** Adjacent records of one batch, encoded as a batch: usually all of them, with the checksum of their writer. */
+    public record Run(long baseOffset, int count, long timestampMs, ByteBuffer bytes, int crc32c) {
+        /** Returns the number of its records from an offset on. */
+        public long recordsFrom(long offset) {
+            return Math.clamp(baseOffset + count - offset, 0, count);
+        }
+    }
+
+    public static RecordPage empty(long offset) {
+        return new RecordPage(List.of(), OffsetRanges.NONE, offset);
+    }
+
+    public long bytes() {
+        return runs.stream().mapToLong(run -> run.bytes.remaining()).sum();
+    }
+
+    public long recordsFrom(long offset) {
+        return runs.stream().mapToLong(run -> run.recordsFrom(offset)).sum();
+    }
+}

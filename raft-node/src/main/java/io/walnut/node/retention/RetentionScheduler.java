@@ -1,0 +1,186 @@
+package io.walnut.node.retention;
+
+import io.walnut.node.read.PageReader;
+import io.walnut.node.task.PeriodicTask;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Proposes, on the leader, what the settings of the logs require: trims, seals of idle logs, and compactions by key. It also
+ * proposes to forget idle producers. Every member applies the same commands at the same place of the Raft log. Thread-safe.
+ */
+public final class RetentionScheduler implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(RetentionScheduler.class);
+    private static final Duration EVERY = Duration.ofSeconds(5);
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    /** Compactions that nobody has asked for rest this many times as long as they have worked. */
+    private static final int REST = 9;
+
+    private static final Duration LONGEST_REST = Duration.ofMinutes(10);
+
+    private final PageReader pages;
+    private final BooleanSupplier leads;
+    private final Function<Command, CompletableFuture<?>> submit;
+    private final InstantSource clock;
+    private final int logsPerCommand;
+    private final KeyCompaction.Bounds bounds;
+    private final ScheduledExecutorService retention = thread("retention");
+    private final ScheduledExecutorService compaction = thread("compaction");
+
+    /** Compactions that were asked for and have not begun: at most one for each log. */
+    private final Map<Long, CompletableFuture<?>> waiting = new ConcurrentHashMap<>();
+
+    // Used by the thread of compactions.
+    private long restUntilNanos = System.nanoTime();
+    private long waitedNanos;
+
+    /**
+     * Starts the threads.
+     *
+     * @param submit its future fails unless the command was applied and accepted
+     * @param clock the time by which records expire
+     * @param entryBytes largest command
+     */
+    public RetentionScheduler(
+            PageReader pages,
+            BooleanSupplier leads,
+            Function<Command, CompletableFuture<?>> submit,
+            InstantSource clock,
+            int entryBytes,
+            ProducerExpiry producers) {
+        this.pages = pages;
+        this.leads = leads;
+        this.submit = submit;
+        this.clock = clock;
+        this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
+        this.bounds = new KeyCompaction.Bounds(Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES));
+        repeat(retention, this::expire);
+        repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
+        repeat(compaction, this::compactWhatIsDue);
+    }
+
+    private static ScheduledExecutorService thread(String name) {
+        return Executors.newSingleThreadScheduledExecutor(
+                Thread.ofPlatform().daemon().name(name).factory());
+    }
+
+    private void repeat(ScheduledExecutorService thread, Runnable round) {
+        new PeriodicTask("apply the settings of the logs", () -> asLeader(round)).schedule(thread, EVERY, EVERY);
+    }
+
+    private void asLeader(Runnable work) {
+        try {
+            if (leads.getAsBoolean() && pages.index().version() >= LogIndex.SETTINGS_VERSION) {
+                work.run();
+            }
+        } catch (CompletionException e) { // the leader has changed, or no majority answers
+            LOG.debug("the settings of the logs are applied later: {}", String.valueOf(e.getCause()));
+        } catch (RuntimeException | OutOfMemoryError e) { // the other logs must still get their turn
+            if (!compaction.isShutdown()) {
+                LOG.warn("cannot apply the settings of the logs; trying again: {}", e.toString());
+            }
+        }
+    }
+
+    private void expire() {
+        pages.index().expiry(tick(), logsPerCommand).forEach(this::apply);
+    }
+
+    /** Returns the current time, after passing it to the state if that needs it. */
+    private long tick() {
+        long nowMs = clock.millis();
+        if (pages.index().needsTick(nowMs)) {
+            apply(new Command.Expire(nowMs, List.of()));
+        }
+        return nowMs;
+    }
+
+    /**
+     * Submits the rewind that is due, if there still is one, as soon as no compaction is in progress. A compaction that went on
+     * across it would compare times from before and after it.
+     */
+    public CompletableFuture<?> rewind(Supplier<Optional<Command.Rewind>> due) {
+        return CompletableFuture.runAsync(
+                () -> asLeader(() -> due.get().ifPresent(rewind -> {
+                    LOG.warn(
+                            "the logs have the time {}, but the clocks of a majority show {}; setting their time back",
+                            Instant.ofEpochMilli(pages.index().timeMs()),
+                            Instant.ofEpochMilli(rewind.timestampMs()));
+                    apply(rewind);
+                })),
+                compaction);
+    }
+
+    private void compactWhatIsDue() {
+        long begin = System.nanoTime();
+        if (begin - restUntilNanos >= 0) {
+            waitedNanos = 0;
+            for (long logId : pages.index().dueToBeCompacted(clock.millis())) {
+                asLeader(() -> compactNow(logId));
+            }
+            long end = System.nanoTime();
+            restUntilNanos = end + Math.min(LONGEST_REST.toNanos(), REST * (end - begin - waitedNanos));
+        }
+    }
+
+    /** Compacts a log as soon as the compactions in progress have ended. Covers everything that was applied before the call. */
+    public CompletableFuture<?> compact(long logId) {
+        return waiting.computeIfAbsent(
+                logId,
+                _ -> CompletableFuture.runAsync(
+                        () -> {
+                            CompletableFuture<?> _ = waiting.remove(logId);
+                            compactNow(logId);
+                        },
+                        compaction));
+    }
+
+    private void compactNow(long logId) {
+        try {
+            new KeyCompaction(pages, this::applyCompaction, bounds, logId, tick()).run();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read the log with the id " + logId + ": " + e.getMessage(), e);
+        }
+    }
+
+    private void applyCompaction(Command command) {
+        long begin = System.nanoTime();
+        try {
+            apply(command);
+        } finally {
+            waitedNanos += System.nanoTime() - begin;
+        }
+    }
+
+    private void apply(Command command) {
+        Object _ = submit.apply(command)
+                .orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+    }
+
+    @Override
+    public void close() {
+        retention.shutdownNow();
+        compaction.shutdownNow();
+    }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.walnut.node.api;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,152 @@
+package io.walnut.node.http.api;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.hash.Hashing;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.node.security.SecureCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
+
+/** Who may use which route, on a node with TLS and an access file. */
+@Tag("full")
+class ApiRightsTest {
+    private static final List<String> CALLERS = List.of(
+            "nobody", "client:idle", "client:scraper", "client:writer", "client:reader", "peer:n1", "admin:root");
+
+    /** The statuses are in the order of {@link #CALLERS}. */
+    private static final List<String> MATRIX = """
+            session                   200 200 200 200 200 200 200
+            cluster                   401 403 403 200 200 200 200
+            traffic                   401 403 200 403 403 403 200
+            alarms                    401 403 403 403 403 403 200
+            segments                  401 403 403 403 403 403 200
+            explain/why-not-leader    401 403 403 200 200 200 200
+            explain/why-lagging?node=x 401 403 403 400 400 400 400
+            explain/can-stop          401 403 403 400 400 400 400
+            explain/disk              401 403 403 200 200 200 200
+            explain/recovery-plan     401 403 403 200 200 200 200
+            logs                      401 403 403 200 200 403 200
+            log?log=own/a             401 403 403 200 200 403 200
+            log?log=theirs            401 403 403 403 403 403 200
+            log?log=missing           401 403 403 403 403 403 404
+            records?log=own/a         401 403 403 403 200 403 200
+            records?log=theirs        401 403 403 403 403 403 200
+            """.lines().toList();
+
+    private static final Map<String, Path> IDENTITIES = new HashMap<>();
+    private static SecureCluster cluster;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new SecureCluster(directory, 1, """
+                rights:
+                  - {who: "client:scraper", verbs: [metrics]}
+                  - {who: "client:writer", logs: "own/*", verbs: [append]}
+                  - {who: "client:reader", logs: ["own/*", zoo], verbs: [read]}
+                tokens: [{who: "client:reader", sha256: "%s"}]
+                """.formatted(Hashing.sha256().hashString("open-sesame", UTF_8)));
+        for (String who : CALLERS) {
+            IDENTITIES.put(who, who.equals("nobody") ? cluster.anonymous() : cluster.issue(who));
+        }
+        var _ = cluster.start(1, Map.of());
+        try (Walnut admin = cluster.client(cluster.issue("admin:root")).build()) {
+            for (String log : List.of("theirs", "own/a", "own/b", "zoo", "zoo2")) {
+                admin.createLog(log);
+                admin.append(log, Record.of(log.getBytes(UTF_8)));
+            }
+        }
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    private static Reply get(String who, String route, String headers) {
+        try {
+            return Reply.of(
+                    cluster.socket(requireNonNull(IDENTITIES.get(who)), "http"), "GET " + Api.ROOT + route, headers);
+        } catch (Exception e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    @ParameterizedTest
+    @FieldSource("MATRIX")
+    void eachRouteNeedsTheRightsOfItsCall(String row) {
+        List<String> cells = List.of(row.split(" +", -1));
+
+        assertThat(CALLERS.parallelStream()
+                        .map(who -> "" + get(who, cells.getFirst(), "").status()))
+                .containsExactlyElementsOf(cells.subList(1, cells.size()));
+    }
+
+    @Test
+    void everyRouteIsInTheMatrixAndInTheManual() throws IOException {
+        String message = get("nobody", "", "").json().get("message").asText();
+        List<String> routes = Stream.of(message.split("expected one of ", 2)[1].split(", ", -1))
+                .map(path -> path.substring(Api.ROOT.length()))
+                .toList();
+
+        assertThat(MATRIX.stream().map(row -> row.split("[ ?]", 2)[0]).distinct())
+                .containsExactlyElementsOf(routes);
+        assertThat(Files.readString(Path.of("../docs/operate/console.md")))
+                .contains(routes.stream().map(route -> "| `" + route + "` |").toList());
+    }
+
+    @Test
+    void logsThatACallerMayNotSeeAreNamedNowhere() {
+        assertThat(get("client:reader", "logs", "").ok().findValuesAsText("name"))
+                .containsExactly("own/a", "own/b", "zoo");
+        assertThat(get("client:reader", "logs?contains=their&limit=1", "").body())
+                .isEqualToIgnoringNewLines("{\"logs\":[]}");
+        assertThat(get("client:reader", "logs?after=own/a&limit=1", "")
+                        .ok()
+                        .path("next_after")
+                        .asText())
+                .isEqualTo("own/b");
+
+        LoopbackCluster.await(
+                "the disk is measured",
+                () -> get("admin:root", "explain/disk", "").body().contains("log 'theirs' keeps"));
+        assertThat(get("client:reader", "explain/disk", "").body()).doesNotContain("theirs");
+        assertThat(get("client:reader", "cluster", "").body()).doesNotContain("theirs");
+    }
+
+    @Test
+    void aTokenCountsInsteadOfTheCertificate() {
+        String token = "Authorization: Bearer open-sesame\r\n";
+
+        assertThat(get("nobody", "session", token).ok().toString()).isEqualTo("""
+                {"who":"client:reader","shows_logs":true,"may":{"status":true,"metrics":false,"admin":false,"logs":true}}""");
+        assertThat(get("nobody", "records?log=zoo", token).status()).isEqualTo(200);
+        assertThat(get("admin:root", "records?log=theirs", token).status()).isEqualTo(403);
+    }
+
+    @Test
+    void aWrongTokenIsRefusedAndAuditedButNotRepeated() {
+        Reply reply = get("admin:root", "session", "Authorization: Bearer guessed-secret\r\n");
+
+        assertThat(reply.status()).isEqualTo(401);
+        assertThat(reply.headers()).contains("www-authenticate: Bearer");
+        cluster.awaitAudit(1, "GET /api/v1/session");
+        assertThat(reply.body() + cluster.audit(1)).doesNotContain("guessed-secret");
+    }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.http.api;
+
+import org.jspecify.annotations.NullMarked;

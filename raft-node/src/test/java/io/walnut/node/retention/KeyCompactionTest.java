@@ -1,0 +1,271 @@
+package io.walnut.node.retention;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
+import io.walnut.node.read.BatchCompression;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordPage;
+import io.walnut.protocol.v1.Record;
+import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.record.BatchView;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CancellationException;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+/** Compactions and pages of one log, compared with a list of everything that was appended. */
+class KeyCompactionTest {
+    private static final long KEEP_DELETES_MS = 50;
+
+    private static final class Log {
+        final LogIndex index = new LogIndex();
+        final List<ByteBuffer> commands = new ArrayList<>();
+        final PageReader pages = new PageReader(() -> index, lsn -> commands.get((int) lsn));
+        final List<Record> records = new ArrayList<>();
+        final List<Long> times = new ArrayList<>();
+        long now = 1_000;
+
+        Log() {
+            apply(new Command.Upgrade(LogIndex.VERSION));
+            apply(new Command.Configure(
+                    0, "log", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, KEEP_DELETES_MS)));
+        }
+
+        void apply(Command command) {
+            commands.add(command.encode());
+            assertThat(index.apply(commands.size() - 1L, commands.getLast())).isNotInstanceOf(Result.Rejected.class);
+        }
+
+        LogInfo info() {
+            return index.describe("log").orElseThrow();
+        }
+
+        void append(List<Record> batch, int codec) {
+            ByteBuffer bytes = ByteBuffer.wrap(
+                    RecordBatch.newBuilder().addAllRecords(batch).build().toByteArray());
+            apply(new Command.Append(
+                    now,
+                    List.of(new Command.AppendItem(
+                            1, 0, 0, 0, batch.size(), crc(bytes), BatchCompression.compress(bytes, codec)))));
+            records.addAll(batch);
+            batch.forEach(_ -> times.add(now));
+        }
+
+        /** Returns false if the leader was lost after so many commands. */
+        boolean compact(KeyCompaction.Bounds bounds, int mostCommands) throws IOException {
+            int before = commands.size();
+            try {
+                new KeyCompaction(
+                                pages,
+                                command -> {
+                                    if (commands.size() - before == mostCommands) {
+                                        throw new CancellationException();
+                                    }
+                                    apply(command);
+                                },
+                                bounds,
+                                1,
+                                now)
+                        .run();
+                return true;
+            } catch (CancellationException e) {
+                return false;
+            }
+        }
+
+        boolean superseded(int offset) {
+            Record record = records.get(offset);
+            return record.hasKey()
+                    && records.stream()
+                            .skip(offset + 1L)
+                            .anyMatch(later -> later.hasKey() && later.getKey().equals(record.getKey()));
+        }
+
+        List<Long> survivors() {
+            return IntStream.range((int) info().startOffset(), records.size())
+                    .filter(offset -> {
+                        Record record = records.get(offset);
+                        long born = record.hasTimeMs() ? record.getTimeMs() : times.get(offset);
+                        boolean over = record.getDelete()
+                                ? now - times.get(offset) >= KEEP_DELETES_MS
+                                : record.getTimeToLiveMs() > 0 && now - born >= record.getTimeToLiveMs();
+                        return !over && !superseded(offset);
+                    })
+                    .mapToObj(offset -> (long) offset)
+                    .toList();
+        }
+
+        /** Returns the offsets that a reader gets, after checking their records and that the gaps explain all others. */
+        List<Long> read(long from, long pageBytes, @Nullable Predicate<BatchView> filter) throws IOException {
+            List<Long> offsets = new ArrayList<>();
+            for (long next = from; next < records.size(); ) {
+                RecordPage page = pages.read(
+                                1, new PageReader.Query(next, records.size(), Long.MAX_VALUE, pageBytes, filter))
+                        .orElseThrow();
+                assertThat(page.nextOffset()).isGreaterThan(next);
+                assertThat(page.runs().size() + page.compacted().size()).isLessThan(15_000);
+                for (RecordPage.Run run : page.runs()) {
+                    assertThat(crc(run.bytes())).isEqualTo(run.crc32c());
+                    assertThat(RecordBatch.parseFrom(run.bytes()).getRecordsList())
+                            .isEqualTo(records.subList((int) run.baseOffset(), (int) run.baseOffset() + run.count()));
+                    LongStream.range(Math.max(next, run.baseOffset()), run.baseOffset() + run.count())
+                            .forEach(offsets::add);
+                }
+                if (filter == null) {
+                    assertThat(page.recordsFrom(next) + page.compacted().offsets())
+                            .isEqualTo(page.nextOffset() - next);
+                }
+                next = page.nextOffset();
+            }
+            return offsets;
+        }
+    }
+
+    private static int crc(ByteBuffer bytes) {
+        CRC32C crc = new CRC32C();
+        crc.update(bytes.duplicate());
+        return (int) crc.getValue();
+    }
+
+    private static Record keyed(int key) {
+        return Record.newBuilder()
+                .setKey(ByteString.copyFromUtf8(key == 0 ? "" : "k" + key))
+                .setValue(ByteString.copyFromUtf8("v".repeat(40)))
+                .build();
+    }
+
+    private static Record record(Random random, long now) {
+        Record.Builder record = keyed(random.nextInt(12)).toBuilder();
+        if (random.nextInt(4) == 0) {
+            record.setTimeMs(now + random.nextInt(-100, 100));
+        }
+        if (random.nextInt(6) == 0) {
+            return record.clearValue().setDelete(true).build();
+        }
+        if (random.nextInt(6) == 0) {
+            record.setTimeToLiveMs(random.nextBoolean() ? Long.MAX_VALUE : random.nextInt(1, 100));
+        }
+        return (random.nextInt(10) == 0 ? record.clearKey() : record).build();
+    }
+
+    @Test
+    void exactlyTheNewestRecordsStayAndNoOldValueReturnsWhereverACompactionStops() {
+        long first = Long.getLong("walnut.seed", 1);
+        for (long seed = first; seed < first + 100; seed++) {
+            try {
+                round(new Random(seed));
+            } catch (IOException | RuntimeException | AssertionError e) {
+                throw new AssertionError("repeat with -Dwalnut.seed=" + seed, e);
+            }
+        }
+    }
+
+    private static void round(Random random) throws IOException {
+        Log log = new Log();
+        for (int step = 0; step < 80; step++) {
+            log.now += random.nextInt(10);
+            if (random.nextInt(4) > 0) {
+                log.append(
+                        IntStream.range(0, random.nextInt(1, 6))
+                                .mapToObj(_ -> record(random, log.now))
+                                .toList(),
+                        random.nextInt(3));
+                continue;
+            }
+            if (random.nextInt(8) == 0) {
+                log.apply(new Command.Trim("log", 1, random.nextInt(log.records.size() + 1)));
+            }
+            boolean whole = log.compact(
+                    new KeyCompaction.Bounds(random.nextInt(1, 2_000), random.nextInt(1, 5)), random.nextInt(10));
+            List<Long> left = log.read(log.info().startOffset(), random.nextInt(1, 1_000), null);
+            assertThat(left).containsAll(log.survivors());
+            Map<ByteString, Long> table = new HashMap<>();
+            left.stream()
+                    .filter(offset -> log.records.get(offset.intValue()).hasKey())
+                    .forEach(offset ->
+                            table.put(log.records.get(offset.intValue()).getKey(), offset));
+            assertThat(table.values()).noneMatch(offset -> log.superseded(offset.intValue()));
+            if (whole) {
+                assertThat(left).isEqualTo(log.survivors());
+                assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+            }
+            long from = random.nextLong(log.info().startOffset(), log.records.size() + 1L);
+            assertThat(log.read(from, random.nextInt(1, 1_000), BatchView::deletes))
+                    .isEqualTo(left.stream()
+                            .filter(offset -> offset >= from
+                                    && log.records.get(offset.intValue()).getDelete())
+                            .toList());
+        }
+    }
+
+    @Test
+    void aBatchWithVeryManyGapsIsSpreadOverPages() throws IOException {
+        Log log = new Log();
+        log.append(IntStream.range(0, 30_000).mapToObj(i -> keyed(i / 2)).toList(), 0);
+        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100_000), 100)).isTrue();
+        assertThat(log.read(0, 1 << 20, null)).hasSize(15_000);
+        assertThat(log.read(0, 1 << 20, _ -> false)).isEmpty();
+    }
+
+    @Test
+    void theWalIsNoLongerNeededForSupersededBatchesAndADeleteGoesInTime() throws IOException {
+        Log log = new Log();
+        var bounds = new KeyCompaction.Bounds(1 << 20, 100);
+        log.append(List.of(keyed(1)), 0);
+        log.append(List.of(keyed(1).toBuilder().clearValue().setDelete(true).build()), 0);
+        assertThat(log.compact(bounds, 1)).isTrue();
+        assertThat(log.index.neededLsn()).isEqualTo(3);
+        log.now += KEEP_DELETES_MS;
+        assertThat(log.index.dueToBeCompacted(log.now - 1)).isEmpty();
+        assertThat(log.index.dueToBeCompacted(log.now)).containsExactly(1L);
+        assertThat(log.compact(bounds, 1)).isTrue();
+        assertThat(log.index.neededLsn()).isEqualTo(LogIndex.NEEDS_NONE);
+    }
+
+    @Test
+    void aPartOfAnAlteredBatchNeverGetsAGoodChecksum() {
+        Log log = new Log();
+        log.append(List.of(keyed(1), keyed(2)), 0);
+        log.commands.getLast().put(log.commands.getLast().limit() - 1, (byte) 'x');
+        assertThatThrownBy(() -> log.read(1, 1_000, _ -> true)).hasMessageContaining("checksum of its writer");
+    }
+
+    @Test
+    void aDeleteStaysWhileItMayHideARecordThatCannotBeParsed() throws IOException {
+        Log log = new Log();
+        var group = UnknownFieldSet.Field.newBuilder()
+                .addGroup(UnknownFieldSet.getDefaultInstance())
+                .build();
+        log.append(
+                List.of(
+                        keyed(1),
+                        keyed(1).toBuilder()
+                                .setUnknownFields(UnknownFieldSet.newBuilder()
+                                        .addField(9, group)
+                                        .build())
+                                .build()),
+                0);
+        log.append(List.of(keyed(1).toBuilder().clearValue().setDelete(true).build()), 0);
+        log.now += KEEP_DELETES_MS;
+        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100), 1)).isTrue();
+        assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L);
+    }
+}

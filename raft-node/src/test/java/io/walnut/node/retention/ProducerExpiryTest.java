@@ -1,0 +1,65 @@
+package io.walnut.node.retention;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.Result;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class ProducerExpiryTest {
+    private static final long DAY = 86_400_000;
+
+    private final LogIndex index = new LogIndex();
+    private final ProducerExpiry expiry = new ProducerExpiry(Duration.ofDays(1), () -> 1 << 20);
+    private long lsn;
+
+    @BeforeEach
+    void createLog() {
+        apply(new Command.Upgrade(LogIndex.SETTINGS_VERSION));
+        apply(new Command.Create(0, "a"));
+    }
+
+    @Test
+    void onlyManyIdleProducersNeedTheUpgradeAndAreForgottenRightAfterIt() {
+        addProducers(1, 100, 0);
+        addProducers(101, 1_000, 2 * DAY);
+        expiry.round(index, () -> 2 * DAY, this::apply);
+        assertThat(expiry.needsUpgrade()).isFalse();
+        expiry.round(index, () -> 4 * DAY, this::apply);
+        assertThat(expiry.needsUpgrade()).isTrue();
+        assertThat(index.heapUsage().producers().count()).isEqualTo(1_000);
+
+        apply(new Command.Upgrade(LogIndex.VERSION));
+        expiry.round(index, () -> 4 * DAY, this::apply);
+        assertThat(index.heapUsage().producers().count()).isZero();
+    }
+
+    @Test
+    void aFailedCommandIsRepeatedInTheNextRound() {
+        apply(new Command.Upgrade(LogIndex.VERSION));
+        addProducers(1, 1, 0);
+        assertThatThrownBy(() -> expiry.round(index, () -> 2 * DAY, _ -> {
+                    throw new IllegalStateException("no majority");
+                }))
+                .hasMessage("no majority");
+        expiry.round(index, () -> 2 * DAY, this::apply);
+        assertThat(index.heapUsage().producers().count()).isZero();
+    }
+
+    private void addProducers(int first, int last, long timeMs) {
+        for (int id = first; id <= last; id++) {
+            apply(new Command.Append(timeMs, List.of(new AppendItem(1, id, 1, 0, 1, 0, ByteBuffer.allocate(1)))));
+        }
+    }
+
+    private void apply(Command command) {
+        assertThat(index.apply(lsn++, command.encode())).isNotInstanceOf(Result.Rejected.class);
+    }
+}
