@@ -32,7 +32,7 @@ class ArchitectureTest {
                     "io.walnut.node.http..",
                     "io.walnut.node.metrics..",
                     "io.walnut.node.raft..",
-                    "io.walnut.node.rpc..",
+                    "io.walnut.node.grpc..",
                     "org.apache.ratis..",
                     "io.grpc..");
 

@@ -1,5 +1,7 @@
 package io.walnut.node;
 
+import io.walnut.node.grpc.GroupLogs;
+import io.walnut.node.grpc.HeapGuard;
 import io.walnut.node.http.Health;
 import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeEvents;
@@ -10,8 +12,6 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftStatus;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.members.Member;
-import io.walnut.node.rpc.GroupLogs;
-import io.walnut.node.rpc.HeapGuard;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.IndexMaintenance;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.walnut.node;
 
-import io.walnut.node.rpc.GroupLogs;
+import io.walnut.node.grpc.GroupLogs;
 import io.walnut.wal.logs.LogIndex;
 import java.util.List;
 import java.util.Map;

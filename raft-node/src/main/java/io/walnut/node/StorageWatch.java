@@ -1,11 +1,11 @@
 package io.walnut.node;
 
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.grpc.GroupLogs;
+import io.walnut.node.grpc.HeapGuard;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
-import io.walnut.node.rpc.GroupLogs;
-import io.walnut.node.rpc.HeapGuard;
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -43,7 +43,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule onlyRpcTouchesGrpc = noClasses()
             .that()
-            .resideOutsideOfPackage("io.walnut.node.rpc..")
+            .resideOutsideOfPackage("io.walnut.node.grpc..")
             .should()
             .dependOnClassesThat(resideInAnyPackage("io.grpc..", "io.walnut.protocol..")
                     .and(resideOutsideOfPackage("..io.netty..")));
@@ -54,7 +54,7 @@ class ArchitectureTest {
             .resideOutsideOfPackages(
                     "io.walnut.node.net",
                     "io.walnut.node.http",
-                    "io.walnut.node.rpc",
+                    "io.walnut.node.grpc",
                     "io.walnut.node.raft.entry",
                     "io.walnut.node.raft.transport.wire")
             .and()
@@ -159,7 +159,7 @@ class ArchitectureTest {
                     "io.walnut.node.local..",
                     "io.walnut.node.metrics..",
                     "io.walnut.node.raft..",
-                    "io.walnut.node.rpc..",
+                    "io.walnut.node.grpc..",
                     "io.walnut.wal..");
 
     /** To local clusters the server is a program with a configuration file, ports and signals. */
@@ -176,7 +176,7 @@ class ArchitectureTest {
                     "io.walnut.node.http..",
                     "io.walnut.node.metrics..",
                     "io.walnut.node.raft..",
-                    "io.walnut.node.rpc..",
+                    "io.walnut.node.grpc..",
                     "io.walnut.wal..");
 
     /** And nothing of the server but the command line, which has their verbs, knows of them. */

@@ -1,11 +1,11 @@
 package io.walnut.node.backup;
 
+import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.rpc.admin.RemoteSnapshot;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;

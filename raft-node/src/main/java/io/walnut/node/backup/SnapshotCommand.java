@@ -6,7 +6,7 @@ import io.walnut.cli.Terminal;
 import io.walnut.cli.WalnutCli;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.rpc.admin.RemoteSnapshot;
+import io.walnut.node.grpc.admin.RemoteSnapshot;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -5,7 +5,7 @@ import io.walnut.cli.explain.MemberSurvey;
 import io.walnut.client.ClusterStatus;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.rpc.admin.RemoteSnapshot;
+import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;

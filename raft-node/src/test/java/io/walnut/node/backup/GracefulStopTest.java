@@ -6,7 +6,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.Main;
 import io.walnut.node.Members;
-import io.walnut.node.rpc.admin.RemoteSnapshot;
+import io.walnut.node.grpc.admin.RemoteSnapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,0 +1,191 @@
+package io.walnut.node.grpc;
+
+import io.grpc.Attributes;
+import io.grpc.Grpc;
+import io.grpc.Metadata;
+import io.grpc.ServerStreamTracer;
+import io.grpc.ServerTransportFilter;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
+import io.walnut.node.config.SecurityConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.net.LowPriority;
+import io.walnut.node.net.PortThreads;
+import io.walnut.node.security.AccessControl;
+import io.walnut.node.security.AccessRefusedException;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Permission;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+
+/** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link ConnectionGate} does the TLS. Thread-safe. */
+final class ClientPort extends ServerTransportFilter implements AutoCloseable {
+    /** Open health checks of a connection without credentials. */
+    static final int STRANGER_CALLS = 16;
+
+    /**
+     * Larger than the largest batch that a cluster can be configured to accept. {@link OversizeFilter} discards larger messages
+     * before gRPC sees them.
+     */
+    static final int MAX_MESSAGE_BYTES = 17 << 20;
+
+    private static final int MAX_HEADER_BYTES = 16 << 10;
+    private static final int FLOW_WINDOW_BYTES = 4 << 20;
+
+    final int mostCalls;
+    private final long mostBytes;
+    private final ConnectionGate door;
+    /** The threads for handshakes inherit its priority. */
+    private final PortThreads lobby = new PortThreads("client-lobby", 1, LowPriority.BACKGROUND::forThisThread);
+
+    private final PortThreads threads;
+    /** By remote and local address, which is all that gRPC tells of a socket. */
+    private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
+
+    // Guarded by this.
+    private final Map<ClientConnection, Long> weights = new HashMap<>();
+    private long total;
+
+    /** @param mostBytes the memory that the calls of all connections may hold */
+    ClientPort(SecurityConfig limits, long mostBytes, AccessControl guard, NodeMetrics metrics) {
+        this.mostCalls = limits.connectionCalls();
+        this.mostBytes = mostBytes;
+        this.door = new ConnectionGate(guard, "client", "h2", limits.connections());
+        this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
+        threads.group().forEach(loop -> loop.execute(() -> {})); // or the lobby would start them, with its priority
+        metrics.gauge("walnut_connections_open", door::connections);
+        metrics.gauge("walnut_connections_held_bytes", this::heldBytes);
+    }
+
+    private synchronized long heldBytes() {
+        return total;
+    }
+
+    NettyServerBuilder builder(InetSocketAddress address) {
+        return NettyServerBuilder.forAddress(address)
+                .bossEventLoopGroup(lobby.group())
+                .workerEventLoopGroup(threads.group())
+                .channelFactory(this::listener)
+                .addTransportFilter(this)
+                .addStreamTracerFactory(new ServerStreamTracer.Factory() {
+                    @Override
+                    public ServerStreamTracer newServerStreamTracer(String method, Metadata headers) {
+                        return new ClientConnection.Call();
+                    }
+                })
+                .maxInboundMessageSize(MAX_MESSAGE_BYTES)
+                .maxInboundMetadataSize(MAX_HEADER_BYTES)
+                .maxConcurrentCallsPerConnection(
+                        2 * mostCalls) // clients would wait silently at this limit, so ours comes first
+                .maxRstFramesPerWindow(Math.max(50_000, 2 * mostCalls), 10)
+                .flowControlWindow(FLOW_WINDOW_BYTES)
+                .permitKeepAliveTime(5, TimeUnit.SECONDS)
+                .permitKeepAliveWithoutCalls(true)
+                .keepAliveTime(30, TimeUnit.SECONDS);
+    }
+
+    /** Returns a listening socket whose connections pass the door and the lobby before gRPC gets them. */
+    private ServerChannel listener() {
+        ServerChannel listener = PortThreads.newListener();
+        listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
+            @Override
+            public void channelRead(ChannelHandlerContext context, Object accepted) {
+                Channel channel = (Channel) accepted;
+                var _ = listener.eventLoop().register(channel).addListener(registered -> {
+                    if (registered.isSuccess()) {
+                        GatedConnection visitor = door.enter(channel);
+                        channel.pipeline().addLast(new Http2PrefaceHandler(() -> {
+                            if (enter(channel, visitor)) {
+                                context.fireChannelRead(channel);
+                            }
+                        }));
+                    }
+                });
+            }
+        });
+        return listener;
+    }
+
+    private boolean enter(Channel channel, GatedConnection visitor) {
+        ClientConnection connection = new ClientConnection(visitor, channel, this);
+        channel.pipeline().addFirst(connection);
+        List<SocketAddress> ends = Arrays.asList(channel.remoteAddress(), channel.localAddress());
+        if (connections.putIfAbsent(ends, connection) != null) {
+            // The earlier one was reset, but may still hand calls to gRPC. They must not get the identity of this one.
+            var _ = channel.close();
+            return false;
+        }
+        var _ = channel.closeFuture()
+                .addListener(_ -> channel.eventLoop().execute(() -> {
+                    connections.remove(ends);
+                    connection.weighSoon();
+                }));
+        return true;
+    }
+
+    @Override
+    public Attributes transportReady(Attributes socket) {
+        ClientConnection connection = Objects.requireNonNull(connections.get(Arrays.asList(
+                socket.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR), socket.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR))));
+        connection.limitMessages(MAX_MESSAGE_BYTES);
+        try {
+            Caller caller = connection.visitor.identify(null);
+            caller.require(Permission.STATUS, "");
+            connection.visitor.admit(caller);
+        } catch (AccessRefusedException e) {
+            // It stays a stranger. Its calls bring a token, or are told the reason.
+        }
+        return socket.toBuilder().set(ClientConnection.KEY, connection).build();
+    }
+
+    /** When the connections hold too much, closes one, but only right after it was weighed. */
+    void weighed(ClientConnection connection, long weight) {
+        ClientConnection heaviest;
+        synchronized (this) {
+            Long before = weight == 0 ? weights.remove(connection) : weights.put(connection, weight);
+            total += weight - (before == null ? 0 : before);
+            if (total <= mostBytes) {
+                return;
+            }
+            heaviest = toClose(weights, each -> each.visitor.isStranger(), total - mostBytes);
+        }
+        if (heaviest.equals(connection)) {
+            connection.visitor.expel(
+                    "waiting requests and unread answers take more than " + (mostBytes >> 20)
+                            + " MiB, and this connection has the most or no credentials; use fewer calls at once, or give the node a larger heap");
+        } else {
+            heaviest.weighSoon();
+        }
+    }
+
+    /** Returns the heaviest stranger if closing strangers can free the excess, and otherwise the heaviest of all. */
+    static <T> T toClose(Map<T, Long> weights, Predicate<T> isStranger, long excess) {
+        var strangers = weights.entrySet().stream()
+                .filter(each -> isStranger.test(each.getKey()))
+                .toList();
+        boolean enough = strangers.stream().mapToLong(Map.Entry::getValue).sum() >= excess;
+        return Collections.max(enough ? strangers : weights.entrySet(), Map.Entry.comparingByValue())
+                .getKey();
+    }
+
+    @Override
+    public void close() {
+        door.close();
+        lobby.close();
+        threads.close();
+    }
+}

@@ -1,0 +1,57 @@
+package io.walnut.node.grpc.admin;
+
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.RequestException;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.health.Alarm;
+import io.walnut.protocol.admin.v1.AlarmInfo;
+import io.walnut.protocol.admin.v1.AlarmList;
+import io.walnut.protocol.admin.v1.AlarmServiceGrpc;
+import io.walnut.protocol.admin.v1.ClearAlarmRequest;
+import io.walnut.protocol.admin.v1.ListAlarmsRequest;
+import io.walnut.text.Printable;
+import java.util.List;
+
+/** Lists and clears alarms. */
+final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
+    private final RaftGroupNode group;
+    private final Errors errors;
+
+    AlarmService(RaftGroupNode group, Errors errors) {
+        this.group = group;
+        this.errors = errors;
+    }
+
+    @Override
+    public void listAlarms(ListAlarmsRequest request, StreamObserver<AlarmList> client) {
+        AdminServices.answer(errors, client, this::list);
+    }
+
+    @Override
+    public void clearAlarm(ClearAlarmRequest request, StreamObserver<AlarmList> client) {
+        AdminServices.answer(errors, client, () -> {
+            Alarm.Kind kind = Alarm.Kind.named(request.getKind())
+                    .orElseThrow(() -> RequestException.invalid("found the alarm '" + Printable.of(request.getKind())
+                            + "', expected one of " + List.of(Alarm.Kind.values())));
+            if (!group.isReadyLeader()) {
+                throw errors.notLeader(group.status().nodeId(), group.leader());
+            }
+            group.alarms().board().clear(request.getNodeId(), kind);
+            return list();
+        });
+    }
+
+    private AlarmList list() {
+        AlarmList.Builder list = AlarmList.newBuilder();
+        for (Alarm alarm : group.alarms().board().all()) {
+            list.addAlarms(AlarmInfo.newBuilder()
+                    .setNodeId(alarm.node())
+                    .setKind(alarm.kind().toString())
+                    .setSinceMs(alarm.sinceMs())
+                    .setCleared(alarm.cleared())
+                    .setAdvice(alarm.kind().advice()));
+        }
+        return list.build();
+    }
+}

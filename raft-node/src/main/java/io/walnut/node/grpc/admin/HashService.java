@@ -1,0 +1,60 @@
+package io.walnut.node.grpc.admin;
+
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.RequestException;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.read.RecordHash;
+import io.walnut.protocol.admin.v1.HashPosition;
+import io.walnut.protocol.admin.v1.HashRequest;
+import io.walnut.protocol.admin.v1.HashResponse;
+import io.walnut.protocol.admin.v1.HashServiceGrpc;
+import io.walnut.protocol.v1.ErrorCode;
+import java.io.IOException;
+import java.util.concurrent.ExecutionException;
+
+/** Hashes this node's live records. */
+final class HashService extends HashServiceGrpc.HashServiceImplBase {
+    private static final int MOST_BYTES = 256 << 20;
+
+    private final RaftGroupNode group;
+    private final Errors errors;
+
+    HashService(RaftGroupNode group, Errors errors) {
+        this.group = group;
+        this.errors = errors;
+    }
+
+    @Override
+    public void hash(HashRequest request, StreamObserver<HashResponse> client) {
+        AdminServices.answer(errors, client, () -> hashOf(request));
+    }
+
+    private HashResponse hashOf(HashRequest request) throws RequestException, ExecutionException, InterruptedException {
+        long applied = group.readBarrier().get(); // the barrier limits the time
+        long index = request.hasIndex() ? request.getIndex() : applied;
+        try {
+            RecordHash.Sum sum = RecordHash.of(
+                    group.logs().pages(),
+                    index,
+                    position(request.getFrom()),
+                    position(request.getTo()),
+                    request.getMaxBytes() > 0 ? Math.min(MOST_BYTES, request.getMaxBytes()) : MOST_BYTES);
+            return HashResponse.newBuilder()
+                    .setNext(HashPosition.newBuilder()
+                            .setLog(sum.next().log())
+                            .setOffset(sum.next().offset()))
+                    .setIndex(index)
+                    .setRecords(sum.records())
+                    .setHigh(sum.high())
+                    .setLow(sum.low())
+                    .build();
+        } catch (IOException e) {
+            throw RequestException.of(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static RecordHash.Position position(HashPosition position) {
+        return new RecordHash.Position(position.getLog(), position.getOffset());
+    }
+}

@@ -1,0 +1,124 @@
+package io.walnut.node.grpc.admin;
+
+import io.grpc.stub.StreamObserver;
+import io.walnut.client.HostPort;
+import io.walnut.node.config.PeerConfig;
+import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.RequestException;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.members.ChangeRefusedException;
+import io.walnut.node.raft.members.Member;
+import io.walnut.node.raft.members.MembershipChanges;
+import io.walnut.node.raft.state.SubmitException;
+import io.walnut.protocol.admin.v1.AddMemberRequest;
+import io.walnut.protocol.admin.v1.ListMembersRequest;
+import io.walnut.protocol.admin.v1.MemberRequest;
+import io.walnut.protocol.admin.v1.MemberServiceGrpc;
+import io.walnut.protocol.admin.v1.MembersResponse;
+import io.walnut.protocol.admin.v1.TransferLeaderRequest;
+import java.util.List;
+
+/** Passes operators' orders about members to the group. */
+final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
+    private static final int LONGEST_ADDRESS = 300;
+
+    private final String nodeId;
+    private final MembershipChanges orders;
+    private final Errors errors;
+
+    private interface Order {
+        List<Member> run() throws RequestException, ChangeRefusedException, SubmitException, InterruptedException;
+    }
+
+    MemberService(RaftGroupNode group, Errors errors) {
+        this.nodeId = group.status().nodeId();
+        this.orders = group.membership().orders();
+        this.errors = errors;
+    }
+
+    @Override
+    public void listMembers(ListMembersRequest request, StreamObserver<MembersResponse> client) {
+        answer(client, orders::list);
+    }
+
+    @Override
+    public void addMember(AddMemberRequest request, StreamObserver<MembersResponse> client) {
+        answer(client, () -> orders.add(parse(request)));
+    }
+
+    @Override
+    public void removeMember(MemberRequest request, StreamObserver<MembersResponse> client) {
+        answer(client, () -> orders.remove(id(request.getId())));
+    }
+
+    @Override
+    public void promoteMember(MemberRequest request, StreamObserver<MembersResponse> client) {
+        answer(client, () -> orders.promote(id(request.getId())));
+    }
+
+    @Override
+    public void drainMember(MemberRequest request, StreamObserver<MembersResponse> client) {
+        answer(client, () -> orders.drain(id(request.getId())));
+    }
+
+    @Override
+    public void transferLeader(TransferLeaderRequest request, StreamObserver<MembersResponse> client) {
+        answer(client, () -> orders.transferLeader(idOrEmpty(request.getId()), request.getAwayFrom()));
+    }
+
+    private static Member parse(AddMemberRequest request) throws RequestException {
+        return new Member(
+                id(request.getId()),
+                address("peer", request.getPeerAddress()),
+                address("client", request.getClientAddress()),
+                request.getLearner() ? Member.State.LEARNER : Member.State.JOINING,
+                idOrEmpty(request.getReplaces()),
+                true);
+    }
+
+    private static String idOrEmpty(String text) throws RequestException {
+        return text.isEmpty() ? text : id(text);
+    }
+
+    private static String id(String text) throws RequestException {
+        try {
+            return PeerConfig.checkId(text);
+        } catch (IllegalArgumentException e) {
+            throw RequestException.invalid("the id of the member is malformed: " + e.getMessage());
+        }
+    }
+
+    private static String address(String kind, String text) throws RequestException {
+        if (text.length() > LONGEST_ADDRESS) {
+            throw RequestException.invalid(
+                    "the " + kind + " address has " + text.length() + " characters; expected host:port");
+        }
+        try {
+            return HostPort.parse(text).toString();
+        } catch (IllegalArgumentException e) {
+            throw RequestException.invalid(kind + " address '" + text + "': " + e.getMessage());
+        }
+    }
+
+    private void answer(StreamObserver<MembersResponse> client, Order order) {
+        AdminServices.answer(errors, client, () -> {
+            List<Member> members;
+            try {
+                members = order.run();
+            } catch (ChangeRefusedException e) {
+                throw RequestException.refused(String.valueOf(e.getMessage()));
+            }
+            MembersResponse.Builder response = MembersResponse.newBuilder().setLeaderId(nodeId);
+            for (Member member : members) {
+                response.addMembersBuilder()
+                        .setId(member.id())
+                        .setPeerAddress(member.peerAddress())
+                        .setClientAddress(member.clientAddress())
+                        .setState(member.state().text())
+                        .setReplaces(member.replaces())
+                        .setObstacle(orders.obstacle(member));
+            }
+            return response.build();
+        });
+    }
+}

@@ -1,0 +1,153 @@
+package io.walnut.node.grpc.admin;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import io.grpc.MethodDescriptor;
+import io.walnut.client.Admin;
+import io.walnut.client.WalnutException;
+import io.walnut.node.raft.snapshot.SnapshotFile;
+import io.walnut.protocol.admin.v1.HoldSnapshotRequest;
+import io.walnut.protocol.admin.v1.HoldSnapshotResponse;
+import io.walnut.protocol.admin.v1.ReadSnapshotRequest;
+import io.walnut.protocol.admin.v1.ReleaseSnapshotRequest;
+import io.walnut.protocol.admin.v1.SnapshotServiceGrpc;
+import io.walnut.protocol.admin.v1.TakeSnapshotRequest;
+import io.walnut.wal.WalCorruptException;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.UUID;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A snapshot that a node holds until this is closed: the client of {@link SnapshotService}. Thread-safe. */
+public final class RemoteSnapshot implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(RemoteSnapshot.class);
+    private static final int ATTEMPTS = 4;
+    private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration RELEASE_LIMIT = Duration.ofSeconds(5);
+
+    private final Admin admin;
+    private final String address;
+    private final long hold = UUID.randomUUID().getLeastSignificantBits();
+    private final HoldSnapshotResponse held;
+    private volatile boolean damaged;
+
+    /** Has the node at this client address take a snapshot and hold it. */
+    public RemoteSnapshot(Admin admin, String address, boolean allowStale) throws InterruptedException {
+        this.admin = admin;
+        this.address = address;
+        this.held = call(
+                SnapshotServiceGrpc.getHoldSnapshotMethod(),
+                HoldSnapshotRequest.newBuilder()
+                        .setHold(hold)
+                        .setAllowStale(allowStale)
+                        .build());
+    }
+
+    /** Has a node take a snapshot without holding it, and returns its index. */
+    public static long take(Admin admin, String address) {
+        return admin.callAt(
+                        address, SnapshotServiceGrpc.getTakeSnapshotMethod(), TakeSnapshotRequest.getDefaultInstance())
+                .getIndex();
+    }
+
+    public String cluster() {
+        return held.getClusterId();
+    }
+
+    public String node() {
+        return held.getNodeId();
+    }
+
+    public long index() {
+        return held.getIndex();
+    }
+
+    public Instant time() {
+        return Instant.ofEpochMilli(held.getTimeMs());
+    }
+
+    /** The snapshot has all that was acknowledged before this time. */
+    public long completeMs() {
+        return held.getCompleteMs();
+    }
+
+    /** Where the files are on the node's machine. */
+    public Path directory() {
+        return Path.of(held.getDirectory());
+    }
+
+    public boolean nodeUsesTls() {
+        return held.getTls();
+    }
+
+    /** The image, then the segments in order. */
+    public List<SnapshotFile> files() {
+        return held.getFilesList().stream()
+                .map(file -> new SnapshotFile(file.getName(), file.getBytes(), file.getStamp()))
+                .toList();
+    }
+
+    /** Copies the file with this position in {@link #files}. */
+    public void download(int file, Path target) throws IOException, InterruptedException {
+        try (OutputStream out = Files.newOutputStream(target)) {
+            for (long position = 0; position < held.getFiles(file).getBytes(); ) {
+                var data = call(
+                                SnapshotServiceGrpc.getReadSnapshotMethod(),
+                                ReadSnapshotRequest.newBuilder()
+                                        .setHold(hold)
+                                        .setFile(file)
+                                        .setPosition(position)
+                                        .build())
+                        .getData();
+                if (data.isEmpty()) {
+                    throw new WalCorruptException(held.getFiles(file).getName() + " was cut off at byte " + position);
+                }
+                data.writeTo(out);
+                position += data.size();
+            }
+        }
+    }
+
+    /** Has {@link #close} tell the node to check its files. */
+    public void markDamaged() {
+        damaged = true;
+    }
+
+    private <Q, R> R call(MethodDescriptor<Q, R> method, Q request) throws InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return admin.callAt(address, method, request);
+            } catch (WalnutException e) {
+                if (attempt == ATTEMPTS || !e.retryable()) {
+                    throw e;
+                }
+                Thread.sleep(PAUSE.multipliedBy(attempt));
+            }
+        }
+    }
+
+    /** Releases the snapshot, even in an interrupted thread. A node that does not answer delays the caller's cleanup only briefly. */
+    @Override
+    public void close() {
+        Uninterruptibles.joinUninterruptibly(Thread.startVirtualThread(this::release), RELEASE_LIMIT);
+    }
+
+    private void release() {
+        try {
+            admin.callAt(
+                    address,
+                    SnapshotServiceGrpc.getReleaseSnapshotMethod(),
+                    ReleaseSnapshotRequest.newBuilder()
+                            .setHold(hold)
+                            .setDamaged(damaged)
+                            .build());
+        } catch (WalnutException | IllegalStateException e) { // the latter if the client has been closed meanwhile
+            LOG.debug("node {} will release the snapshot by itself", node(), e);
+        }
+    }
+}

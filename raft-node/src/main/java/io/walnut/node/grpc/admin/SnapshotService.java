@@ -1,0 +1,123 @@
+package io.walnut.node.grpc.admin;
+
+import com.google.protobuf.UnsafeByteOperations;
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.RequestException;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.snapshot.HeldSnapshots;
+import io.walnut.node.raft.snapshot.SnapshotFile;
+import io.walnut.protocol.admin.v1.HeldFile;
+import io.walnut.protocol.admin.v1.HoldSnapshotRequest;
+import io.walnut.protocol.admin.v1.HoldSnapshotResponse;
+import io.walnut.protocol.admin.v1.ReadSnapshotRequest;
+import io.walnut.protocol.admin.v1.ReadSnapshotResponse;
+import io.walnut.protocol.admin.v1.ReleaseSnapshotRequest;
+import io.walnut.protocol.admin.v1.ReleaseSnapshotResponse;
+import io.walnut.protocol.admin.v1.SnapshotServiceGrpc;
+import io.walnut.protocol.admin.v1.TakeSnapshotRequest;
+import io.walnut.protocol.admin.v1.TakeSnapshotResponse;
+import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.wal.WalCorruptException;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+
+/** Takes snapshots, and lets backups read them. A caller names no path, and the node writes only to its own directory. */
+final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase {
+    private final RaftGroupNode group;
+    private final NodeConfig config;
+    private final Errors errors;
+
+    SnapshotService(RaftGroupNode group, NodeConfig config, Errors errors) {
+        this.group = group;
+        this.config = config;
+        this.errors = errors;
+    }
+
+    @Override
+    public void takeSnapshot(TakeSnapshotRequest request, StreamObserver<TakeSnapshotResponse> client) {
+        answer(client, () -> {
+            long index = group.takeSnapshot();
+            if (index < 0) {
+                throw new IOException("it has applied no entry yet");
+            }
+            return TakeSnapshotResponse.newBuilder().setIndex(index).build();
+        });
+    }
+
+    @Override
+    public void holdSnapshot(HoldSnapshotRequest request, StreamObserver<HoldSnapshotResponse> client) {
+        answer(client, () -> {
+            long completeMs = request.getAllowStale() ? 0 : System.currentTimeMillis();
+            if (!request.getAllowStale()) {
+                group.readBarrier().get(1, TimeUnit.MINUTES);
+            }
+            HeldSnapshots.Held held = group.snapshots().hold(request.getHold());
+            var response = HoldSnapshotResponse.newBuilder()
+                    .setClusterId(config.clusterId())
+                    .setNodeId(config.nodeId())
+                    .setIndex(held.index())
+                    .setCompleteMs(completeMs)
+                    .setTimeMs(held.time().toEpochMilli())
+                    .setDirectory(held.directory().toString())
+                    .setTls(config.security().tls().isPresent());
+            for (SnapshotFile file : held.files()) {
+                response.addFiles(HeldFile.newBuilder()
+                        .setName(file.name())
+                        .setBytes(file.bytes())
+                        .setStamp(file.stamp()));
+            }
+            return response.build();
+        });
+    }
+
+    @Override
+    public void readSnapshot(ReadSnapshotRequest request, StreamObserver<ReadSnapshotResponse> client) {
+        answer(client, () -> {
+            HeldSnapshots.Held held = group.snapshots()
+                    .held()
+                    .use(request.getHold())
+                    .orElseThrow(() -> RequestException.refused(
+                            "node " + config.nodeId() + " no longer holds this snapshot; begin again"));
+            int file = request.getFile();
+            long position = request.getPosition();
+            if (file < 0
+                    || file >= held.files().size()
+                    || position < 0
+                    || position > held.files().get(file).bytes()) {
+                throw RequestException.invalid("the snapshot has no byte " + position + " in file " + file);
+            }
+            return ReadSnapshotResponse.newBuilder()
+                    .setData(UnsafeByteOperations.unsafeWrap(held.read(file, position)))
+                    .build();
+        });
+    }
+
+    @Override
+    public void releaseSnapshot(ReleaseSnapshotRequest request, StreamObserver<ReleaseSnapshotResponse> client) {
+        answer(client, () -> {
+            if (request.getDamaged()) {
+                group.snapshots().suspect();
+            }
+            group.snapshots().held().release(request.getHold());
+            return ReleaseSnapshotResponse.getDefaultInstance();
+        });
+    }
+
+    private <A> void answer(StreamObserver<A> client, Callable<A> handler) {
+        AdminServices.answer(errors, client, () -> {
+            try {
+                return handler.call();
+            } catch (WalCorruptException e) {
+                throw RequestException.of(
+                        ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH,
+                        "node " + config.nodeId() + " is damaged: " + e.getMessage());
+            } catch (IOException e) {
+                throw RequestException.refused(
+                        "node " + config.nodeId() + " has no snapshot to give: " + e.getMessage());
+            }
+        });
+    }
+}

@@ -1,0 +1,78 @@
+package io.walnut.node.grpc.admin;
+
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.RequestException;
+import io.walnut.node.logging.LogLevels;
+import io.walnut.node.support.NodeReport;
+import io.walnut.protocol.admin.v1.LogLevelInfo;
+import io.walnut.protocol.admin.v1.LogLevelList;
+import io.walnut.protocol.admin.v1.LogLevelsRequest;
+import io.walnut.protocol.admin.v1.PingRequest;
+import io.walnut.protocol.admin.v1.PingResponse;
+import io.walnut.protocol.admin.v1.ReportRequest;
+import io.walnut.protocol.admin.v1.ReportResponse;
+import io.walnut.protocol.admin.v1.SetLogLevelRequest;
+import io.walnut.protocol.admin.v1.SupportServiceGrpc;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+
+/** Describes this node for a support bundle, and changes its log levels. */
+final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
+    private final NodeReport report;
+    private final Errors errors;
+    private final LogLevels levels = LogLevels.ofThisProcess();
+
+    SupportService(NodeReport report, Errors errors) {
+        this.report = report;
+        this.errors = errors;
+    }
+
+    @Override
+    public void getReport(ReportRequest request, StreamObserver<ReportResponse> client) {
+        AdminServices.answer(
+                errors,
+                client,
+                () -> ReportResponse.newBuilder().putAllFiles(report.files()).build());
+    }
+
+    @Override
+    public void getLogLevels(LogLevelsRequest request, StreamObserver<LogLevelList> client) {
+        AdminServices.answer(errors, client, this::list);
+    }
+
+    @Override
+    public void setLogLevel(SetLogLevelRequest request, StreamObserver<LogLevelList> client) {
+        AdminServices.answer(errors, client, () -> {
+            try {
+                levels.set(request.getLogger(), request.getLevel(), Duration.ofMillis(request.getDurationMs()));
+            } catch (IllegalArgumentException e) {
+                throw RequestException.invalid(String.valueOf(e.getMessage()));
+            }
+            return list();
+        });
+    }
+
+    @Override
+    public void ping(PingRequest request, StreamObserver<PingResponse> client) {
+        AdminServices.answer(
+                errors,
+                client,
+                () -> PingResponse.newBuilder()
+                        .setTimeUs(ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()))
+                        .build());
+    }
+
+    private LogLevelList list() {
+        LogLevelList.Builder list = LogLevelList.newBuilder();
+        for (LogLevels.State state : levels.list()) {
+            list.addLevels(LogLevelInfo.newBuilder()
+                    .setLogger(state.logger())
+                    .setLevel(state.level())
+                    .setConfigured(state.configured())
+                    .setUntilMs(state.until().map(Instant::toEpochMilli).orElse(0L)));
+        }
+        return list.build();
+    }
+}

@@ -1,0 +1,28 @@
+package io.walnut.node.grpc;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.node.append.AppendBatcher;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class QuotasTest {
+    @Test
+    void eachBatchOfOneCallCountsAsARequest() throws Exception {
+        LogInfo log;
+        try (FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000))) {
+            log = logs.create("log", Map.of(), false).join().log();
+        }
+        Quotas quotas = new Quotas(new NodeConfig.ClientQuota(0, 10), new NodeMetrics());
+
+        quotas.admit(Collections.nCopies(4096, new Quotas.Use(log, LogPolicy.NONE, 1)));
+
+        assertThatThrownBy(() -> quotas.admit(List.of())).hasMessageContaining("quota.client-requests");
+    }
+}

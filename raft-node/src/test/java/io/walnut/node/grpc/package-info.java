@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.grpc;
+
+import org.jspecify.annotations.NullMarked;

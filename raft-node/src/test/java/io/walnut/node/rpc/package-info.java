@@ -1,4 +1,0 @@
-@NullMarked
-package io.walnut.node.rpc;
-
-import org.jspecify.annotations.NullMarked;
