@@ -15,7 +15,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.node.raft.RaftStatus;
+import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.AccessControl;

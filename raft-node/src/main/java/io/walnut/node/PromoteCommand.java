@@ -6,7 +6,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.GroupDirectories;
-import io.walnut.node.raft.Promotion;
+import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.security.OwnerOnly;
 import java.io.IOException;

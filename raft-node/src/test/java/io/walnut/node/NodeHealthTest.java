@@ -3,7 +3,7 @@ package io.walnut.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.http.Health;
-import io.walnut.node.raft.RaftStatus;
+import io.walnut.node.raft.health.RaftStatus;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

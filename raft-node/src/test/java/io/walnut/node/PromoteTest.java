@@ -10,7 +10,7 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.Promotion;
+import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.wal.store.LogStore;

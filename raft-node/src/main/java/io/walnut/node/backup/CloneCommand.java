@@ -12,7 +12,7 @@ import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
 import io.walnut.node.local.ThrowawayCluster;
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.node.raft.RestoredMember;
+import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;

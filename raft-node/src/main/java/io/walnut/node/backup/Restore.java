@@ -1,7 +1,7 @@
 package io.walnut.node.backup;
 
 import io.walnut.node.raft.RaftOptions;
-import io.walnut.node.raft.RestoredMember;
+import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;

@@ -14,7 +14,7 @@ import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.local.LocalCluster;
 import io.walnut.node.local.NodeLayout;
 import io.walnut.node.local.ThrowawayCluster;
-import io.walnut.node.raft.OfflineAppender;
+import io.walnut.node.raft.bootstrap.OfflineAppender;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.record.BatchWriter;

@@ -7,7 +7,7 @@ import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.health.ClusterClock;
+import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.PageReader;

@@ -2,7 +2,7 @@ package io.walnut.node.grpc;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.RaftStatus;
+import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.protocol.v1.DiskUse;
 import io.walnut.protocol.v1.Member;
 import io.walnut.protocol.v1.StatusResponse;

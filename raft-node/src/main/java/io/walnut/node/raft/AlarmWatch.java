@@ -3,11 +3,11 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.health.AlarmBoard;
 import io.walnut.node.raft.health.AlarmRules;
-import io.walnut.node.raft.health.AlarmRules.Reading;
-import io.walnut.node.raft.health.HealthReport;
 import io.walnut.node.raft.health.PauseDetector;
 import io.walnut.node.raft.health.SyncTimes;
 import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.raft.transport.HealthReport;
+import io.walnut.node.raft.transport.MemberReading;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.wal.WalObserver;
@@ -134,10 +134,10 @@ public final class AlarmWatch {
     private void lead(RaftGroupNode self, long nowNanos) {
         long committed = self.division().getRaftLog().getLastCommittedIndex();
         HealthReport vitals = vitals();
-        Reading own =
-                new Reading(nodeId, true, true, committed, vitals.heardBetween(vitals.clockMs(), vitals.clockMs()));
-        List<Reading> followers = FollowerFields.readings(self.division());
-        List<Reading> all = new ArrayList<>(followers);
+        MemberReading own = new MemberReading(
+                nodeId, true, true, committed, vitals.heardBetween(vitals.clockMs(), vitals.clockMs()));
+        List<MemberReading> followers = FollowerFields.readings(self.division());
+        List<MemberReading> all = new ArrayList<>(followers);
         all.add(own);
         if (!self.isReadyLeader()) {
             return; // the followers may be missing
@@ -150,15 +150,15 @@ public final class AlarmWatch {
         told.keySet()
                 .retainAll(followers.stream()
                         .filter(follower -> !follower.answers())
-                        .map(Reading::node)
+                        .map(MemberReading::node)
                         .toList());
         told.forEach((node, bits) -> causes.merge(node, bits, (known, said) -> known | said));
         if (self.hasFutureTime()) {
             causes.merge(nodeId, Alarm.Kind.FUTURE_TIME.bit(), (known, future) -> known | future);
         }
         board.update(causes, System.currentTimeMillis());
-        for (Reading follower : followers) {
-            HealthReport heard = follower.vitals();
+        for (MemberReading follower : followers) {
+            HealthReport heard = follower.health();
             if (!follower.answers() || (heard != null && heard.alarmsHash() != board.hash())) {
                 send(self, follower.node());
             }

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.transport.FollowerFields;
 import java.io.IOException;
 import java.nio.file.Files;

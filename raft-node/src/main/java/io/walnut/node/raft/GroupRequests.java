@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.Submission;

@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import com.google.common.base.Throwables;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
+import io.walnut.node.raft.health.MemberWatch;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
@@ -33,9 +34,7 @@ import java.util.List;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionPause;
@@ -224,17 +223,6 @@ final class GroupStart {
         } catch (IOException e) {
             LOG.warn("node={} cannot stand for election again", division.getId(), e);
         }
-    }
-
-    static RaftGroup group(RaftOptions options, RaftGroupId groupId) {
-        return RaftGroup.valueOf(
-                groupId,
-                options.peers().stream()
-                        .map(peer -> RaftPeer.newBuilder()
-                                .setId(peer.id())
-                                .setAddress(peer.host() + ":" + peer.port())
-                                .build())
-                        .toList());
     }
 
     private static IOException rootCause(Throwable e) {

@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.health.TermAndRole;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;

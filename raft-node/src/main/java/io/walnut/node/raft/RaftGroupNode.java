@@ -1,8 +1,11 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.metrics.AppendTrace;
-import io.walnut.node.raft.health.ClusterClock;
+import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
+import io.walnut.node.raft.health.MemberWatch;
+import io.walnut.node.raft.health.RaftStatus;
+import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Member;

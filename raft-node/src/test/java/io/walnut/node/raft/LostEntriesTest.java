@@ -4,6 +4,7 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.AckWatermark;
 import io.walnut.node.raft.vote.DurableFiles;

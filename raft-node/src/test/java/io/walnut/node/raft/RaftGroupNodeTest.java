@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.storage.FollowerRetention;

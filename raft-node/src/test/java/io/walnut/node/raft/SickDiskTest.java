@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.wal.WalObserver;
 import java.nio.ByteBuffer;

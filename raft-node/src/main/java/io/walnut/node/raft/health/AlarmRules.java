@@ -1,29 +1,19 @@
 package io.walnut.node.raft.health;
 
+import io.walnut.node.raft.clock.ClusterClock;
+import io.walnut.node.raft.transport.HealthReport;
+import io.walnut.node.raft.transport.MemberReading;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /** Decides at a leader which alarms have a cause. One object serves one term, or the part of it since a pause. Not thread-safe. */
 public final class AlarmRules {
     private static final long SILENT_NANOS = Duration.ofSeconds(5).toNanos();
     private static final long BEHIND_NANOS = Duration.ofSeconds(10).toNanos();
     private static final int TIMES_SLOWER = 4;
-
-    /**
-     * One member as the leader sees it, which may be the leader itself.
-     *
-     * @param vitals null if it does not answer, or runs an older version
-     */
-    public record Reading(
-            String node,
-            boolean votes,
-            boolean answers,
-            long matchIndex,
-            @Nullable HealthReport vitals) {}
 
     private record Commit(long nanos, long index) {}
 
@@ -37,16 +27,16 @@ public final class AlarmRules {
     }
 
     /** Returns the {@linkplain Alarm.Kind#bit bits} of each member. */
-    public Map<String, Integer> causes(long nowNanos, long commitIndex, List<Reading> members) {
+    public Map<String, Integer> causes(long nowNanos, long commitIndex, List<MemberReading> members) {
         commits.add(new Commit(nowNanos, commitIndex));
         while (commits.size() > 1 && nowNanos - commits.get(1).nanos >= BEHIND_NANOS) {
             commits.removeFirst();
         }
         Map<String, Integer> causes = new HashMap<>();
-        for (Reading member : members) {
+        for (MemberReading member : members) {
             causes.put(
-                    member.node,
-                    member.answers ? ofAnswering(nowNanos, member, members) : ofSilent(nowNanos, member.node));
+                    member.node(),
+                    member.answers() ? ofAnswering(nowNanos, member, members) : ofSilent(nowNanos, member.node()));
         }
         silentSince.keySet().retainAll(causes.keySet());
         return causes;
@@ -59,44 +49,45 @@ public final class AlarmRules {
                 | (nowNanos - since >= SILENT_NANOS ? Alarm.Kind.UNREACHABLE.bit() : 0);
     }
 
-    private int ofAnswering(long nowNanos, Reading member, List<Reading> members) {
-        silentSince.remove(member.node);
+    private int ofAnswering(long nowNanos, MemberReading member, List<MemberReading> members) {
+        silentSince.remove(member.node());
         Commit expected = commits.getFirst();
-        boolean lags = member.matchIndex < expected.index
-                && (nowNanos - expected.nanos >= BEHIND_NANOS || board.has(member.node, Alarm.Kind.LAGGING));
+        boolean lags = member.matchIndex() < expected.index
+                && (nowNanos - expected.nanos >= BEHIND_NANOS || board.has(member.node(), Alarm.Kind.LAGGING));
         int bits = lags ? Alarm.Kind.LAGGING.bit() : 0;
-        HealthReport vitals = member.vitals;
-        if (vitals == null) {
+        HealthReport health = member.health();
+        if (health == null) {
             return bits;
         }
-        if (vitals.slowSyncs()
-                && (board.has(member.node, Alarm.Kind.SLOW_DISK)
+        if (health.slowSyncs()
+                && (board.has(member.node(), Alarm.Kind.SLOW_DISK)
                         || !muchFaster(member, members).isEmpty())) {
             bits |= Alarm.Kind.SLOW_DISK.bit();
         }
         int agreement = 0;
-        for (Reading other : members) {
-            if (other.vitals != null) {
-                agreement += Math.abs(other.vitals.clockMs() - vitals.clockMs()) <= ClusterClock.TOLERANCE_MS ? 1 : -1;
+        for (MemberReading other : members) {
+            if (other.health() != null) {
+                agreement +=
+                        Math.abs(other.health().clockMs() - health.clockMs()) <= ClusterClock.TOLERANCE_MS ? 1 : -1;
             }
         }
-        return bits | vitals.troubles() | (agreement > 0 ? 0 : Alarm.Kind.CLOCK.bit());
+        return bits | health.troubles() | (agreement > 0 ? 0 : Alarm.Kind.CLOCK.bit());
     }
 
     /** If a member's syncs are slow, and healthy voters with much faster ones are a majority, returns those. Otherwise returns none. */
-    public static List<String> muchFaster(Reading member, List<Reading> members) {
-        HealthReport slow = member.vitals;
+    public static List<String> muchFaster(MemberReading member, List<MemberReading> members) {
+        HealthReport slow = member.health();
         if (slow == null || !slow.slowSyncs()) {
             return List.of();
         }
         List<String> faster = members.stream()
-                .filter(other -> other.votes
-                        && other.vitals != null
-                        && (other.vitals.troubles() & ~(Alarm.Kind.SECURITY.bit() | Alarm.Kind.HEAP.bit())) == 0
-                        && !other.vitals.slowSyncs()
-                        && other.vitals.syncMicros() * TIMES_SLOWER <= slow.syncMicros())
-                .map(Reading::node)
+                .filter(other -> other.votes()
+                        && other.health() != null
+                        && (other.health().troubles() & ~(Alarm.Kind.SECURITY.bit() | Alarm.Kind.HEAP.bit())) == 0
+                        && !other.health().slowSyncs()
+                        && other.health().syncMicros() * TIMES_SLOWER <= slow.syncMicros())
+                .map(MemberReading::node)
                 .toList();
-        return faster.size() > members.stream().filter(Reading::votes).count() / 2 ? faster : List.of();
+        return faster.size() > members.stream().filter(MemberReading::votes).count() / 2 ? faster : List.of();
     }
 }

@@ -1,7 +1,6 @@
 package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.entry.Entry;
-import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
 import io.walnut.node.raft.vote.VoteStore;
@@ -45,7 +44,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>An I/O failure ends the log for good: futures fail, the state machine is told by {@code notifyLogFailed}, and the log
  * closes. A follower survives a full disk while it appends ({@link LeaderEntries}). A leader stops accepting commands
- * before its disk is full ({@link FreeSpaceMonitor}).
+ * before its disk is full ({@code FreeSpaceMonitor}).
  *
  * <p>Threads: {@code append}, {@code truncate}, {@code purge} and {@code onSnapshotInstalled} exclude each other by the write
  * lock of the base class. Reads take no lock. If the WAL has too much in flight, appends block.

@@ -1,8 +1,6 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.raft.health.AlarmRules;
-import io.walnut.node.raft.health.ClusterClock;
-import io.walnut.node.raft.health.HealthReport;
+import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.util.ArrayList;
@@ -23,17 +21,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param stateVersion the newest version of the replicated state that it supports
  * @param heapLimitBytes the heap that the state may take on it; 0 if it does not say
- * @param vitals null from older versions
+ * @param health null from older versions
  */
 public record FollowerFields(
         boolean storageFull,
         int stateVersion,
         long heapLimitBytes,
-        @Nullable HealthReport vitals) {
+        @Nullable HealthReport health) {
     private static final int STORAGE_FULL = 7421;
     private static final int STATE_VERSION = 7422;
     /** Repeated: the components of {@link HealthReport} in their order. */
-    private static final int VITALS = 7423;
+    private static final int HEALTH = 7423;
 
     /** In KiB. */
     private static final int HEAP_LIMIT = 7426;
@@ -63,18 +61,18 @@ public record FollowerFields(
     }
 
     /** Returns all followers of a leader, whether they answer or not. */
-    public static List<AlarmRules.Reading> readings(RaftServer.Division division) {
-        List<AlarmRules.Reading> readings = new ArrayList<>();
+    public static List<MemberReading> readings(RaftServer.Division division) {
+        List<MemberReading> readings = new ArrayList<>();
         LeaderState leader = LeaderSeam.ready(division);
         for (LogAppender appender : leader == null ? List.<LogAppender>of() : LeaderSeam.appenders(leader)) {
             Heartbeats follower = ((FollowerAppender) appender).heartbeats;
             FollowerFields note = follower.isFailing() ? null : follower.note();
-            readings.add(new AlarmRules.Reading(
+            readings.add(new MemberReading(
                     appender.getFollowerId().toString(),
                     division.getRaftConf().getPeer(appender.getFollowerId()) != null,
                     note != null,
                     appender.getFollower().getMatchIndex(),
-                    note == null ? null : note.vitals));
+                    note == null ? null : note.health));
         }
         return readings;
     }
@@ -98,7 +96,7 @@ public record FollowerFields(
     }
 
     static ClusterClock.@Nullable Report clockOf(AppendEntriesReplyProto reply, long askedNanos, long answeredNanos) {
-        List<Long> parts = reply.getUnknownFields().getField(VITALS).getVarintList();
+        List<Long> parts = reply.getUnknownFields().getField(HEALTH).getVarintList();
         return parts.size() < 5 ? null : new ClusterClock.Report(parts.get(3), askedNanos, answeredNanos);
     }
 
@@ -107,15 +105,15 @@ public record FollowerFields(
                 .mergeVarintField(STORAGE_FULL, storageFull ? 1 : 0)
                 .mergeVarintField(STATE_VERSION, stateVersion)
                 .mergeVarintField(HEAP_LIMIT, Math.clamp(heapLimitBytes >> 10, 0, Integer.MAX_VALUE));
-        if (vitals != null) {
+        if (health != null) {
             fields.addField(
-                    VITALS,
+                    HEALTH,
                     UnknownFieldSet.Field.newBuilder()
-                            .addVarint(vitals.troubles())
-                            .addVarint(vitals.syncMicros())
-                            .addVarint(vitals.slowSyncs() ? 1 : 0)
-                            .addVarint(vitals.clockMs())
-                            .addVarint(vitals.alarmsHash())
+                            .addVarint(health.troubles())
+                            .addVarint(health.syncMicros())
+                            .addVarint(health.slowSyncs() ? 1 : 0)
+                            .addVarint(health.clockMs())
+                            .addVarint(health.alarmsHash())
                             .build());
         }
         return reply.toBuilder().setUnknownFields(fields.build()).build();
@@ -123,8 +121,8 @@ public record FollowerFields(
 
     /** The times are those of the leader's clock. */
     static FollowerFields of(AppendEntriesReplyProto reply, long askedMs, long answeredMs) {
-        List<Long> parts = reply.getUnknownFields().getField(VITALS).getVarintList();
-        HealthReport vitals = parts.size() < 5
+        List<Long> parts = reply.getUnknownFields().getField(HEALTH).getVarintList();
+        HealthReport health = parts.size() < 5
                 ? null
                 : new HealthReport(
                                 parts.get(0).intValue(),
@@ -137,7 +135,7 @@ public record FollowerFields(
                 field(reply, STORAGE_FULL) != 0,
                 field(reply, STATE_VERSION),
                 (long) field(reply, HEAP_LIMIT) << 10,
-                vitals);
+                health);
     }
 
     private static int field(AppendEntriesReplyProto reply, int number) {

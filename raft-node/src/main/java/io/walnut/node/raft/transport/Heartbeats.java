@@ -1,6 +1,6 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.raft.health.ClusterClock;
+import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.transport.wire.Lane;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;

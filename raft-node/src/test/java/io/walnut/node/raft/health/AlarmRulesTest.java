@@ -2,7 +2,8 @@ package io.walnut.node.raft.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.health.AlarmRules.Reading;
+import io.walnut.node.raft.transport.HealthReport;
+import io.walnut.node.raft.transport.MemberReading;
 import io.walnut.wal.WalObserver;
 import java.io.IOException;
 import java.util.List;
@@ -15,17 +16,17 @@ class AlarmRulesTest {
     private AlarmRules rules = new AlarmRules(board);
     private long nanos;
 
-    private static Reading member(String id, long syncMicros, long clockMs) {
-        return new Reading(
+    private static MemberReading member(String id, long syncMicros, long clockMs) {
+        return new MemberReading(
                 id, true, true, Long.MAX_VALUE, new HealthReport(0, syncMicros, syncMicros >= 40_000, clockMs, 0));
     }
 
-    private static Reading well(String id) {
+    private static MemberReading well(String id) {
         return member(id, 500, 0);
     }
 
     /** One entry is committed each second. */
-    private List<String> at(int second, Reading... members) {
+    private List<String> at(int second, MemberReading... members) {
         board.update(rules.causes(TimeUnit.SECONDS.toNanos(second), second, List.of(members)), second);
         return board.active().stream()
                 .map(alarm -> alarm.node() + " " + alarm.kind())
@@ -34,8 +35,11 @@ class AlarmRulesTest {
 
     @Test
     void aSilentMemberKeepsItsAlarmsAlsoAtTheNextLeader() {
-        Reading silent = new Reading("n2", true, false, 0, null);
-        assertThat(at(0, new Reading("n2", true, true, 0, new HealthReport(Alarm.Kind.NO_SPACE.bit(), 0, false, 0, 0))))
+        MemberReading silent = new MemberReading("n2", true, false, 0, null);
+        assertThat(at(
+                        0,
+                        new MemberReading(
+                                "n2", true, true, 0, new HealthReport(Alarm.Kind.NO_SPACE.bit(), 0, false, 0, 0))))
                 .containsExactly("n2 no-space");
         assertThat(at(1, silent)).containsExactly("n2 no-space");
         assertThat(at(6, silent)).containsExactly("n2 no-space", "n2 unreachable");
@@ -50,8 +54,8 @@ class AlarmRulesTest {
         for (int second = 0; second < 40; second++) {
             assertThat(at(
                             second,
-                            new Reading("n2", true, true, second - 9, null),
-                            new Reading("n3", true, true, second - 11, null)))
+                            new MemberReading("n2", true, true, second - 9, null),
+                            new MemberReading("n3", true, true, second - 11, null)))
                     .isEqualTo(second < 10 ? List.of() : List.of("n3 lagging"));
         }
     }
@@ -69,21 +73,21 @@ class AlarmRulesTest {
 
     @Test
     void aDiskIsSlowOnlyBesideAMajorityOfFastVoters() {
-        Reading slow = member("n1", 50_000, 0);
+        MemberReading slow = member("n1", 50_000, 0);
         assertThat(at(0, slow, member("n2", 30_000, 0), member("n3", 30_000, 0)))
                 .isEmpty();
         assertThat(at(
                         1,
                         slow,
                         well("n2"),
-                        new Reading("n3", false, true, 9, well("n3").vitals())))
+                        new MemberReading("n3", false, true, 9, well("n3").health())))
                 .isEmpty();
         assertThat(at(2, slow, well("n2"), well("n3"))).containsExactly("n1 slow-disk");
     }
 
     @Test
     void aClearedAlarmIsRaisedAgainWhenItsCauseReturns() throws IOException {
-        Reading wrong = member("n3", 0, 9_000);
+        MemberReading wrong = member("n3", 0, 9_000);
         at(0, well("n1"), well("n2"), wrong);
         board.clear("n3", Alarm.Kind.CLOCK);
         assertThat(at(1, well("n1"), well("n2"), wrong)).isEmpty();

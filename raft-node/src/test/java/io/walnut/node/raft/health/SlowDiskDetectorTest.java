@@ -2,7 +2,6 @@ package io.walnut.node.raft.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.MemberWatch;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 

@@ -1,5 +1,6 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.bootstrap;
 
+import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
@@ -21,7 +22,9 @@ import java.util.Optional;
 import java.util.UUID;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /**
@@ -84,7 +87,14 @@ public final class Promotion {
     /** Durably ends the log with an entry that names the members of the new cluster. */
     static void appendMembers(Wal wal, RaftOptions to) throws IOException {
         RaftConfigurationProto.Builder members = RaftConfigurationProto.newBuilder();
-        GroupStart.group(to, RaftGroupId.valueOf(to.groupId()))
+        RaftGroup.valueOf(
+                        RaftGroupId.valueOf(to.groupId()),
+                        to.peers().stream()
+                                .map(peer -> RaftPeer.newBuilder()
+                                        .setId(peer.id())
+                                        .setAddress(peer.host() + ":" + peer.port())
+                                        .build())
+                                .toList())
                 .getPeers()
                 .forEach(peer -> members.addPeers(peer.getRaftPeerProto()));
         LogEntryProto entry = LogEntryProto.newBuilder()

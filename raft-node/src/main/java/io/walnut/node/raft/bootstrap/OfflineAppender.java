@@ -1,5 +1,7 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.bootstrap;
 
+import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.wal.Batch;

@@ -1,4 +1,4 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.health;
 
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,14 +13,14 @@ import org.jspecify.annotations.Nullable;
  * A member's term and role at the same moment. Ratis returns them one after the other, so a leader that is deposed between the
  * two calls would seem to lead in the next term.
  */
-record TermAndRole(long term, RaftStatus.Role role) {
+public record TermAndRole(long term, RaftStatus.Role role) {
     private static final int TRIES = 100;
 
     /**
      * Reads the role until the term is the same before and after. A member gives up its role before its term changes and takes a
      * new one afterwards, so the role belongs to that term.
      */
-    static TermAndRole of(DivisionInfo info) {
+    public static TermAndRole of(DivisionInfo info) {
         long term = info.getCurrentTerm();
         for (int i = 0; i < TRIES; i++) {
             RaftStatus.Role role = role(info);
@@ -44,13 +44,13 @@ record TermAndRole(long term, RaftStatus.Role role) {
     }
 
     /** Returns the peer id of the leader that the member knows, or null. */
-    static @Nullable String leaderId(DivisionInfo info) {
+    public static @Nullable String leaderId(DivisionInfo info) {
         RaftPeerId leader = info.getLeaderId();
         return leader == null ? null : leader.toString();
     }
 
     /** On a leader, returns the last entry that each other voter is known to have, by peer id. Otherwise empty. */
-    static Map<String, Long> matchIndexes(DivisionInfo info) {
+    public static Map<String, Long> matchIndexes(DivisionInfo info) {
         Map<String, Long> matches = new LinkedHashMap<>();
         List<ServerRpcProto> followers = info.getRoleInfoProto().getLeaderInfo().getFollowerInfoList();
         long[] indexes = info.getFollowerMatchIndices(); // null if the member has ceased to lead meanwhile

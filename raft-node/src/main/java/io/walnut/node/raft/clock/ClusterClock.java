@@ -1,4 +1,4 @@
-package io.walnut.node.raft.health;
+package io.walnut.node.raft.clock;
 
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterClock {
     /** Clocks that differ by no more than this agree. */
-    static final long TOLERANCE_MS = 5_000;
+    public static final long TOLERANCE_MS = 5_000;
 
     private static final long JUMP_MS = 1_000;
     private static final long REUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);

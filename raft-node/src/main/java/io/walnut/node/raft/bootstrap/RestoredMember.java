@@ -1,5 +1,6 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.bootstrap;
 
+import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;

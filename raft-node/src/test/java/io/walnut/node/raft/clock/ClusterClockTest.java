@@ -1,11 +1,11 @@
-package io.walnut.node.raft.health;
+package io.walnut.node.raft.clock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.health.ClusterClock.Report;
-import io.walnut.node.raft.health.ClusterClock.Survey;
-import io.walnut.node.raft.health.ClusterClock.Time;
-import io.walnut.node.raft.health.ClusterClock.Voter;
+import io.walnut.node.raft.clock.ClusterClock.Report;
+import io.walnut.node.raft.clock.ClusterClock.Survey;
+import io.walnut.node.raft.clock.ClusterClock.Time;
+import io.walnut.node.raft.clock.ClusterClock.Voter;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,4 +1,4 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.health;
 
 import java.util.Collections;
 import java.util.List;

@@ -1,8 +1,5 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.health;
 
-import io.walnut.node.raft.health.LeaderContact;
-import io.walnut.node.raft.health.LeadershipLog;
-import io.walnut.node.raft.health.SlowDiskDetector;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -41,12 +38,12 @@ public final class MemberWatch {
     private long handedOverNanos;
     private int handovers; // attempts since this member has been leading with a slow disk
 
-    interface Handover {
+    public interface Handover {
         /** Asks a follower to take over leadership, and returns at once. */
         void to(String follower, long matchIndex);
     }
 
-    MemberWatch(String nodeId, Duration electionTimeout, Supplier<RaftStatus> member, Handover handover) {
+    public MemberWatch(String nodeId, Duration electionTimeout, Supplier<RaftStatus> member, Handover handover) {
         long now = System.nanoTime();
         this.member = member;
         this.handover = handover;
@@ -56,7 +53,7 @@ public final class MemberWatch {
         this.handedOverNanos = now - BETWEEN_HANDOVERS.toNanos();
     }
 
-    void look() {
+    public void look() {
         try {
             RaftStatus status = member.get();
             if (status.healthy()) {
@@ -127,17 +124,17 @@ public final class MemberWatch {
     }
 
     /** Whether this member has a leader, has applied all its entries, and got none between the last two checks. */
-    boolean isIdle() {
+    public boolean isIdle() {
         return idle;
     }
 
     /** Describes the problem with this member's disk. Empty while there is none. */
-    Optional<String> slowDisk() {
+    public Optional<String> slowDisk() {
         return disk.problem();
     }
 
     /** Says why the applied state may be stale, as the predicate of a sentence about this node. Empty while it keeps up. */
-    Optional<String> stale() {
+    public Optional<String> stale() {
         return disk.hangs() ? Optional.of("has a disk that does not answer") : contact.lost();
     }
 }
