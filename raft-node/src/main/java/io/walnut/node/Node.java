@@ -6,7 +6,7 @@ import io.walnut.node.config.ConsoleConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.grpc.GroupLogs;
-import io.walnut.node.grpc.RpcServer;
+import io.walnut.node.grpc.GrpcServer;
 import io.walnut.node.grpc.admin.AdminServices;
 import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
@@ -61,11 +61,11 @@ public final class Node implements AutoCloseable {
     private final NodeConfig config;
     private final RaftGroupNode group;
     private final GroupLogs logs;
-    private final RpcServer rpc;
+    private final GrpcServer rpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final Deque<AutoCloseable> opened;
 
-    private Node(NodeConfig config, RaftGroupNode group, GroupLogs logs, RpcServer rpc, Deque<AutoCloseable> opened) {
+    private Node(NodeConfig config, RaftGroupNode group, GroupLogs logs, GrpcServer rpc, Deque<AutoCloseable> opened) {
         this.config = config;
         this.group = group;
         this.logs = logs;
@@ -135,11 +135,11 @@ public final class Node implements AutoCloseable {
             GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
             opened(opened, logs);
             opened(opened, new StorageWatch(group, logs, config));
-            RpcServer rpc = opened(
+            GrpcServer rpc = opened(
                     opened,
                     embedded
-                            ? RpcServer.startInProcess(config, logs, metrics)
-                            : RpcServer.start(config, logs, metrics, guard, new AdminServices(group, config)));
+                            ? GrpcServer.startInProcess(config, logs, metrics)
+                            : GrpcServer.start(config, logs, metrics, guard, new AdminServices(group, config)));
             Node node = new Node(config, group, logs, rpc, opened);
             if (embedded) {
                 return node;

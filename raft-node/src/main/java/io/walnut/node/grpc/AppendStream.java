@@ -24,7 +24,7 @@ final class AppendStream implements StreamObserver<AppendRequest> {
     private static final int REQUESTED_AHEAD = 8;
 
     private final Appends appends;
-    private final Errors errors;
+    private final GrpcErrors errors;
     private final ServerCallStreamObserver<AppendStreamResponse> client;
     private final @Nullable Deadline deadline;
 
@@ -41,7 +41,7 @@ final class AppendStream implements StreamObserver<AppendRequest> {
 
     AppendStream(
             Appends appends,
-            Errors errors,
+            GrpcErrors errors,
             ServerCallStreamObserver<AppendStreamResponse> client,
             @Nullable Deadline deadline) {
         this.appends = appends;

@@ -44,7 +44,7 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
     private final GatedConnection visitor;
     private final Caller caller;
     private final AuditLog audit;
-    private final Errors errors;
+    private final GrpcErrors errors;
 
     private volatile List<CallRule.Need> needs = List.of();
     private volatile @Nullable Message audited;
@@ -56,7 +56,7 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
             GatedConnection visitor,
             Caller caller,
             AuditLog audit,
-            Errors errors) {
+            GrpcErrors errors) {
         super(call);
         this.rule = rule;
         this.visitor = visitor;
@@ -71,7 +71,7 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
     }
 
     /** Returns the service with all its calls guarded, and with their requests parsed by {@link RequestParser}. */
-    static ServerServiceDefinition guard(ServerServiceDefinition service, AuditLog audit, Errors errors) {
+    static ServerServiceDefinition guard(ServerServiceDefinition service, AuditLog audit, GrpcErrors errors) {
         List<ServerMethodDefinition<?, ?>> methods = new ArrayList<>();
         service.getMethods().forEach(method -> methods.add(guard(method, audit, errors)));
         var descriptor = ServiceDescriptor.newBuilder(
@@ -84,7 +84,7 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
     }
 
     private static <Q, A> ServerMethodDefinition<RequestParser.Parsed<Q>, A> guard(
-            ServerMethodDefinition<Q, A> plain, AuditLog audit, Errors errors) {
+            ServerMethodDefinition<Q, A> plain, AuditLog audit, GrpcErrors errors) {
         MethodDescriptor<Q, A> method = plain.getMethodDescriptor();
         CallRule<Q> rule = CallRule.of(method);
         return ServerMethodDefinition.create(
@@ -168,7 +168,7 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
     public void close(Status status, Metadata trailers) {
         Message request = audited;
         if (request != null) {
-            ErrorDetail error = trailers.get(Errors.TRAILER);
+            ErrorDetail error = trailers.get(GrpcErrors.TRAILER);
             if (error == null || !NOT_TRIED.contains(error.getCode())) {
                 String outcome = error == null
                         ? status.getCode().name()

@@ -2,6 +2,7 @@ package io.walnut.node.grpc;
 
 import io.walnut.node.append.AppendBatcher;
 import io.walnut.node.append.EntryLog;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
@@ -11,7 +12,6 @@ import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.read.RecordPage;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
 import io.walnut.protocol.v1.AppendResponse;
@@ -66,7 +66,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
     private final String version;
     private final NodeMetrics metrics;
     private final AppendBatcher<Result.AppendOutcome> batcher;
-    private final Errors errors;
+    private final GrpcErrors errors;
     private final long startedMs;
 
     /** Why the cluster accepts no records, or empty if it does. Set by the thread that monitors the members' disks. */
@@ -85,7 +85,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         this.version = version;
         this.metrics = metrics;
         this.startedMs = clock.millis();
-        this.errors = new Errors(group.membership()::clientAddress);
+        this.errors = new GrpcErrors(group.membership()::clientAddress);
         this.batcher = new AppendBatcher<>(
                 new Entries(),
                 new AppendBatcher.Bounds(
@@ -317,7 +317,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         }
         return batcher.append(batch, deadlineNanos, admitted).thenApply(outcome -> {
             try {
-                return Outcomes.response(outcome, batch.logId(), this);
+                return LogMessages.response(outcome, batch.logId(), this);
             } catch (RequestException e) {
                 throw new CompletionException(e);
             }
@@ -372,7 +372,7 @@ public final class GroupLogs implements NodeLogs, AutoCloseable {
         try {
             Result result = Result.decode(applied.result());
             if (result instanceof Result.Rejected(Result.Rejection rejection)) {
-                throw new CompletionException(Outcomes.rejected(rejection));
+                throw new CompletionException(LogMessages.rejected(rejection));
             }
             return result;
         } catch (MalformedException e) {

@@ -142,7 +142,7 @@ final class LogLookup {
             throw RequestException.of(
                     ErrorCode.ERROR_CODE_UNAVAILABLE,
                     "this node " + state + ", and cannot ask the leader for more: "
-                            + (cause instanceof SubmitException.NotLeader ? Errors.NO_LEADER : cause.getMessage()));
+                            + (cause instanceof SubmitException.NotLeader ? GrpcErrors.NO_LEADER : cause.getMessage()));
         }
     }
 }

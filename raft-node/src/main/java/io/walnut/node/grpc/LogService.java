@@ -63,7 +63,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     private final NodeLogs logs;
     private final Appends appends;
     private final Transactions transactions;
-    private final Errors errors;
+    private final GrpcErrors errors;
     private final NodeMetrics metrics;
     private final TailWaiters tails;
     private final BoundedWait wait;
@@ -72,7 +72,12 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
     private final boolean hasSockets;
 
     LogService(
-            NodeLogs logs, NodeConfig config, Errors errors, Quotas quotas, NodeMetrics metrics, boolean hasSockets) {
+            NodeLogs logs,
+            NodeConfig config,
+            GrpcErrors errors,
+            Quotas quotas,
+            NodeMetrics metrics,
+            boolean hasSockets) {
         this.hasSockets = hasSockets;
         this.quotas = quotas;
         this.logs = logs;
@@ -108,7 +113,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             logs.requireLeader();
             NodeLogs.Created created = wait.forChange(logs.create(name, settings, request.getIfAbsent()));
             return CreateLogResponse.newBuilder()
-                    .setLog(Outcomes.protocol(created.log()))
+                    .setLog(LogMessages.protocol(created.log()))
                     .setCreated(created.created())
                     .build();
         });
@@ -124,12 +129,12 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             LogInfo log = lookup.find(request.getName(), Command.ANY_LOG, request.getConsistency());
             if (!request.getWithDetails()) {
                 return DescribeLogResponse.newBuilder()
-                        .setLog(Outcomes.protocol(log))
+                        .setLog(LogMessages.protocol(log))
                         .build();
             }
             LogDetails details = details(log.name());
             return DescribeLogResponse.newBuilder()
-                    .setLog(Outcomes.protocol(details.info()))
+                    .setLog(LogMessages.protocol(details.info()))
                     .setDetails(SettingsMessages.protocol(details, logs))
                     .build();
         });
@@ -169,8 +174,10 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             int limit = request.getLimit() <= 0 ? MAX_LISTED : Math.min(MAX_LISTED, request.getLimit());
             List<LogInfo> found = lookup.list(request.getPrefix(), request.getAfter(), limit + 1);
             return ListLogsResponse.newBuilder()
-                    .addAllLogs(
-                            found.stream().limit(limit).map(Outcomes::protocol).toList())
+                    .addAllLogs(found.stream()
+                            .limit(limit)
+                            .map(LogMessages::protocol)
+                            .toList())
                     .setMore(found.size() > limit)
                     .build();
         });
@@ -181,7 +188,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             throws RequestException, ExecutionException {
         RequestException.checkName(log);
         logs.requireLeader();
-        return Outcomes.protocol(wait.forChange(logs.change(command)));
+        return LogMessages.protocol(wait.forChange(logs.change(command)));
     }
 
     @Override
@@ -240,7 +247,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase implements Auto
             wait.forCompaction(logs.compact(log.id()));
             LogDetails details = detailsAfterChange(log.name());
             return CompactLogResponse.newBuilder()
-                    .setLog(Outcomes.protocol(details.info()))
+                    .setLog(LogMessages.protocol(details.info()))
                     .setDetails(SettingsMessages.protocol(details, logs))
                     .build();
         });

@@ -1,7 +1,7 @@
 package io.walnut.node.grpc;
 
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.read.RecordPage;
 import io.walnut.node.security.Scope;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.StatusResponse;
@@ -24,7 +24,7 @@ import java.util.function.LongConsumer;
 
 /**
  * The named logs, as this node serves them. Thread-safe. Besides {@link RequestException}, futures may fail with the exceptions
- * of the Raft group and of the batcher; {@link Errors} converts all of them.
+ * of the Raft group and of the batcher; {@link GrpcErrors} converts all of them.
  */
 public interface NodeLogs {
     /** Returns the log as this node has applied it, or empty if it knows no log with that name. */

@@ -9,7 +9,7 @@ import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.read.Quota;
+import io.walnut.node.rate.RateLimiter;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
 import io.walnut.protocol.v1.ErrorCode;
@@ -36,14 +36,14 @@ final class Quotas implements ServerInterceptor {
     private final NodeMetrics metrics;
 
     // Guarded by this. A user is the name of a client or the id of a log.
-    private final Quota requests = new Quota(System::nanoTime);
-    private final Quota bytes = new Quota(System::nanoTime);
-    private final Quota readBytes = new Quota(System::nanoTime);
+    private final RateLimiter requests = new RateLimiter(System::nanoTime);
+    private final RateLimiter bytes = new RateLimiter(System::nanoTime);
+    private final RateLimiter readBytes = new RateLimiter(System::nanoTime);
 
     /** A batch for a log. */
     record Use(LogInfo log, LogPolicy policy, long bytes) {}
 
-    private record Charge(Quota quota, Object user, String name, long perSecond, long amount, String unit) {}
+    private record Charge(RateLimiter quota, Object user, String name, long perSecond, long amount, String unit) {}
 
     Quotas(NodeConfig.ClientQuota limits, NodeMetrics metrics) {
         this.limits = limits;

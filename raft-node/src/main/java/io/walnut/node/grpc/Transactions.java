@@ -98,7 +98,7 @@ final class Transactions {
             // If a batch was aborted, another one has the reason, which is thrown here.
             if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
                     && why.reason() == Result.Reason.ABORTED)) {
-                response.addAppends(Outcomes.response(outcome, items.get(i).logId(), logs));
+                response.addAppends(LogMessages.response(outcome, items.get(i).logId(), logs));
             }
         }
         request.getAppendsList().forEach(appends::count);
@@ -111,7 +111,7 @@ final class Transactions {
         boolean conditional = request.hasExpectedOffset() || request.getLeaseEpoch() != Command.NO_EPOCH;
         long offset = request.getRemove() ? Command.NO_CURSOR : offset(request.getOffset());
         if (!conditional && logs.stateVersion() < LogIndex.SETTINGS_VERSION) {
-            return Outcomes.protocol(wait.forChange(
+            return LogMessages.protocol(wait.forChange(
                     logs.change(new Command.CommitCursor(log.name(), log.id(), cursor(request.getCursor()), offset))));
         }
         Command.CursorMove move = new Command.CursorMove(
@@ -121,7 +121,7 @@ final class Transactions {
                 offset,
                 epoch(request.getLeaseEpoch()));
         Result _ = wait.forChange(logs.apply(new Command.Transaction(logs.nowMs(), List.of(), List.of(move))));
-        return Outcomes.protocol(logs.find(log.name()).orElse(log));
+        return LogMessages.protocol(logs.find(log.name()).orElse(log));
     }
 
     LeaseCursorResponse lease(LeaseCursorRequest request) throws RequestException, ExecutionException {

@@ -10,7 +10,7 @@
  * </pre>
  *
  * <p>Only this package depends on gRPC. It reaches the rest of the node through {@link io.walnut.node.grpc.NodeLogs}, and
- * {@link io.walnut.node.grpc.Errors} converts every failure into an {@code ErrorDetail}.
+ * {@link io.walnut.node.grpc.GrpcErrors} converts every failure into an {@code ErrorDetail}.
  */
 @NullMarked
 package io.walnut.node.grpc;

@@ -1,7 +1,7 @@
 package io.walnut.node.net;
 
 import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.walnut.node.read.Quota;
+import io.walnut.node.rate.RateLimiter;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.TlsContexts;
 import java.net.InetSocketAddress;
@@ -36,7 +36,7 @@ public final class ConnectionGate implements AutoCloseable {
     // Guarded by this.
     private final FairEvictionSet<GatedConnection> strangers = new FairEvictionSet<>(MOST_STRANGERS);
     private final FairEvictionSet<GatedConnection> admitted;
-    private final Quota misses = new Quota(System::nanoTime);
+    private final RateLimiter misses = new RateLimiter(System::nanoTime);
 
     /**
      * @param port the name of the port, for messages

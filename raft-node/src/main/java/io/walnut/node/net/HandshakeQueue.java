@@ -1,6 +1,6 @@
 package io.walnut.node.net;
 
-import io.walnut.node.read.Quota;
+import io.walnut.node.rate.RateLimiter;
 import java.lang.management.ManagementFactory;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -29,7 +29,7 @@ final class HandshakeQueue {
     private final LongSupplier cpuNanos;
     private final LongConsumer sleep;
     /** Owned by the thread. */
-    private final Quota share;
+    private final RateLimiter share;
 
     // Guarded by this.
     private final SequencedMap<String, SequencedSet<Runnable>> waiting = new LinkedHashMap<>();
@@ -61,7 +61,7 @@ final class HandshakeQueue {
         this.thread = thread;
         this.cpuNanos = cpuNanos;
         this.sleep = sleep;
-        this.share = new Quota(() -> nanoClock.getAsLong() / PERIOD_SECONDS);
+        this.share = new RateLimiter(() -> nanoClock.getAsLong() / PERIOD_SECONDS);
     }
 
     /**

@@ -1,6 +1,6 @@
 package io.walnut.node.net;
 
-import io.walnut.node.read.Quota;
+import io.walnut.node.rate.RateLimiter;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -15,7 +15,7 @@ final class Handshakes {
     private final HandshakeQueue usual;
     private final HandshakeQueue spare;
     /** Guarded by this. */
-    private final Quota wasted;
+    private final RateLimiter wasted;
 
     Handshakes(String port, LongSupplier nanoClock) {
         this(
@@ -27,7 +27,7 @@ final class Handshakes {
     Handshakes(HandshakeQueue usual, HandshakeQueue spare, LongSupplier nanoClock) {
         this.usual = usual;
         this.spare = spare;
-        this.wasted = new Quota(nanoClock);
+        this.wasted = new RateLimiter(nanoClock);
     }
 
     synchronized HandshakeQueue queueOf(String address) {

@@ -1,6 +1,8 @@
 package io.walnut.node.read;
 
-import io.walnut.node.read.RecordPage.Run;
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.batch.RecordPage.Run;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.BatchReader;
 import io.walnut.wal.logs.Command.AppendItem;

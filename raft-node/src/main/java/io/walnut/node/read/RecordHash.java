@@ -1,5 +1,6 @@
 package io.walnut.node.read;
 
+import io.walnut.node.batch.RecordPage;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;

@@ -1,7 +1,7 @@
 package io.walnut.node.retention;
 
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.read.RecordPage;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.gaps.Compaction;

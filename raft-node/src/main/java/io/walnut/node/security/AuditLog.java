@@ -4,7 +4,7 @@ import com.codahale.metrics.Counter;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
-import io.walnut.node.read.Quota;
+import io.walnut.node.rate.RateLimiter;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -58,9 +58,9 @@ public final class AuditLog implements AutoCloseable {
     private final String nodeId;
     private final Counter dropped;
     private final BlockingQueue<Event> queue = new LinkedBlockingQueue<>(QUEUE);
-    private final Quota refusals = new Quota(() -> System.nanoTime() / 60);
+    private final RateLimiter refusals = new RateLimiter(() -> System.nanoTime() / 60);
     private final BlockingQueue<Event> excess = new LinkedBlockingQueue<>(QUEUE);
-    private final Quota shares = new Quota(() -> System.nanoTime() / 60);
+    private final RateLimiter shares = new RateLimiter(() -> System.nanoTime() / 60);
     final @Nullable Thread writer;
     private volatile boolean closed;
 

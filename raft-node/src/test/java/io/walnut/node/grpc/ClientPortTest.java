@@ -57,7 +57,7 @@ class ClientPortTest {
 
     private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000));
     private final NodeMetrics metrics = new NodeMetrics();
-    private final RpcServer server;
+    private final GrpcServer server;
     private final ManagedChannel greedy;
     private final ManagedChannel modest;
     private final CompletableFuture<Status> modestTail;
@@ -83,7 +83,7 @@ class ClientPortTest {
                         "60s",
                         "limits.connection-calls",
                         "" + CALLS));
-        server = RpcServer.start(
+        server = GrpcServer.start(
                 config, logs, metrics, AccessControl.start(config, metrics, InstantSource.system()), 8 << 20);
         var channels = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
@@ -286,7 +286,7 @@ class ClientPortTest {
                         (_, _) -> new ServerCall.Listener<>() {})
                 .build();
         assertThatThrownBy(() -> AuthorizedCall.guard(
-                        service, AccessControl.plaintext("n1").audit(), new Errors(_ -> Optional.empty())))
+                        service, AccessControl.plaintext("n1").audit(), new GrpcErrors(_ -> Optional.empty())))
                 .hasMessageContaining("New/Call has no rule");
     }
 

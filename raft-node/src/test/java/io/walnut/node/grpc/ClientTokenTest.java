@@ -36,7 +36,7 @@ class ClientTokenTest {
                         files.config(1, Map.of("audit.file", "none")),
                         metrics,
                         () -> Instant.now().plusSeconds(aheadSeconds.get()));
-                var _ = RpcServer.start(files.config(1, Map.of()), logs, metrics, guard, 1 << 20)) {
+                var _ = GrpcServer.start(files.config(1, Map.of()), logs, metrics, guard, 1 << 20)) {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer secret");
             var health = HealthGrpc.newBlockingStub(files.channel(files.anonymous()))

@@ -2,9 +2,9 @@ package io.walnut.node.grpc;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.append.AppendBatcher;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.read.RecordPage;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.Durability;
 import io.walnut.protocol.v1.EncodedBatch;
@@ -241,7 +241,7 @@ final class FakeLogs implements NodeLogs, AutoCloseable {
     @Override
     public void requireLeader() throws RequestException {
         if (!leader) {
-            throw new Errors(_ -> Optional.of("host2:7420")).notLeader("n1", Optional.of("n2"));
+            throw new GrpcErrors(_ -> Optional.of("host2:7420")).notLeader("n1", Optional.of("n2"));
         }
     }
 

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
-import io.walnut.node.read.BatchCompression;
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.read.RecordPage;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.Command;

@@ -3,8 +3,8 @@ package io.walnut.node.grpc.admin;
 import io.grpc.BindableService;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.grpc.Errors;
-import io.walnut.node.grpc.RpcServer;
+import io.walnut.node.grpc.GrpcErrors;
+import io.walnut.node.grpc.GrpcServer;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.support.NodeReport;
@@ -13,14 +13,14 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 
 /** Lists the services for operators. Their handlers run in virtual threads and may block. */
-public record AdminServices(RaftGroupNode group, NodeConfig config) implements RpcServer.Cluster {
+public record AdminServices(RaftGroupNode group, NodeConfig config) implements GrpcServer.Cluster {
     @Override
     public Optional<String> clientAddress(String nodeId) {
         return group.membership().clientAddress(nodeId);
     }
 
     @Override
-    public List<BindableService> services(Errors errors, NodeMetrics metrics) {
+    public List<BindableService> services(GrpcErrors errors, NodeMetrics metrics) {
         return List.of(
                 new AlarmService(group, errors),
                 new SnapshotService(group, config, errors),
@@ -31,7 +31,7 @@ public record AdminServices(RaftGroupNode group, NodeConfig config) implements R
     }
 
     /** Ends a unary call with the result of the handler, or with its failure. */
-    static <A> void answer(Errors errors, StreamObserver<A> client, Callable<A> handler) {
+    static <A> void answer(GrpcErrors errors, StreamObserver<A> client, Callable<A> handler) {
         A answer;
         try {
             answer = handler.call();

@@ -1,7 +1,7 @@
 package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.Alarm;
@@ -16,9 +16,9 @@ import java.util.List;
 /** Lists and clears alarms. */
 final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
     private final RaftGroupNode group;
-    private final Errors errors;
+    private final GrpcErrors errors;
 
-    AlarmService(RaftGroupNode group, Errors errors) {
+    AlarmService(RaftGroupNode group, GrpcErrors errors) {
         this.group = group;
         this.errors = errors;
     }

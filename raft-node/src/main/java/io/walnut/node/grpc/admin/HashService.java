@@ -1,7 +1,7 @@
 package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.read.RecordHash;
@@ -18,9 +18,9 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
     private static final int MOST_BYTES = 256 << 20;
 
     private final RaftGroupNode group;
-    private final Errors errors;
+    private final GrpcErrors errors;
 
-    HashService(RaftGroupNode group, Errors errors) {
+    HashService(RaftGroupNode group, GrpcErrors errors) {
         this.group = group;
         this.errors = errors;
     }

@@ -3,7 +3,7 @@ package io.walnut.node.grpc.admin;
 import io.grpc.stub.StreamObserver;
 import io.walnut.client.HostPort;
 import io.walnut.node.config.PeerConfig;
-import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.ChangeRefusedException;
@@ -24,13 +24,13 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
 
     private final String nodeId;
     private final MembershipChanges orders;
-    private final Errors errors;
+    private final GrpcErrors errors;
 
     private interface Order {
         List<Member> run() throws RequestException, ChangeRefusedException, SubmitException, InterruptedException;
     }
 
-    MemberService(RaftGroupNode group, Errors errors) {
+    MemberService(RaftGroupNode group, GrpcErrors errors) {
         this.nodeId = group.status().nodeId();
         this.orders = group.membership().orders();
         this.errors = errors;

@@ -3,7 +3,7 @@ package io.walnut.node.grpc.admin;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
@@ -28,9 +28,9 @@ import java.util.concurrent.TimeUnit;
 final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase {
     private final RaftGroupNode group;
     private final NodeConfig config;
-    private final Errors errors;
+    private final GrpcErrors errors;
 
-    SnapshotService(RaftGroupNode group, NodeConfig config, Errors errors) {
+    SnapshotService(RaftGroupNode group, NodeConfig config, GrpcErrors errors) {
         this.group = group;
         this.config = config;
         this.errors = errors;

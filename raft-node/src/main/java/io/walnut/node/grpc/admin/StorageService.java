@@ -1,7 +1,7 @@
 package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.repair.StorageMaintenance;
@@ -16,9 +16,9 @@ import java.util.Comparator;
 /** Scrubs and cleans this node's files, and reports their damage. */
 final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
     private final RaftGroupNode group;
-    private final Errors errors;
+    private final GrpcErrors errors;
 
-    StorageService(RaftGroupNode group, Errors errors) {
+    StorageService(RaftGroupNode group, GrpcErrors errors) {
         this.group = group;
         this.errors = errors;
     }

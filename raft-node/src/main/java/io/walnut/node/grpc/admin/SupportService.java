@@ -1,7 +1,7 @@
 package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
-import io.walnut.node.grpc.Errors;
+import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.logging.LogLevels;
 import io.walnut.node.support.NodeReport;
@@ -21,10 +21,10 @@ import java.time.temporal.ChronoUnit;
 /** Describes this node for a support bundle, and changes its log levels. */
 final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
     private final NodeReport report;
-    private final Errors errors;
+    private final GrpcErrors errors;
     private final LogLevels levels = LogLevels.ofThisProcess();
 
-    SupportService(NodeReport report, Errors errors) {
+    SupportService(NodeReport report, GrpcErrors errors) {
         this.report = report;
         this.errors = errors;
     }

@@ -2,11 +2,11 @@ package io.walnut.node.http.api;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.NodeLogs;
 import io.walnut.node.grpc.RequestException;
 import io.walnut.node.http.api.Route.Call;
 import io.walnut.node.read.PageReader;
-import io.walnut.node.read.RecordPage;
 import io.walnut.node.security.Permission;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;

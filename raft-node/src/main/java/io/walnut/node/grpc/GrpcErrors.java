@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Converts every failure of a request into an {@link ErrorDetail}, and into a gRPC status that contains it. */
-public final class Errors {
-    private static final Logger LOG = LoggerFactory.getLogger(Errors.class);
+public final class GrpcErrors {
+    private static final Logger LOG = LoggerFactory.getLogger(GrpcErrors.class);
 
     /** The trailer with the details, for all calls except the append stream, whose responses contain them. */
     static final Metadata.Key<ErrorDetail> TRAILER =
@@ -38,7 +38,7 @@ public final class Errors {
     private final Function<String, Optional<String>> clientAddressOf;
 
     /** @param clientAddressOf returns the client address of the node with an id, if it is known */
-    Errors(Function<String, Optional<String>> clientAddressOf) {
+    GrpcErrors(Function<String, Optional<String>> clientAddressOf) {
         this.clientAddressOf = clientAddressOf;
     }
 

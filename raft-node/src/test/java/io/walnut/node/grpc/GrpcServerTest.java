@@ -57,14 +57,14 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-class RpcServerTest {
+class GrpcServerTest {
     private final FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 100_000));
     private NodeMetrics metrics;
-    private RpcServer server;
+    private GrpcServer server;
     private ManagedChannel channel;
     private LogServiceGrpc.LogServiceBlockingStub stub;
 
-    RpcServerTest() throws Exception {
+    GrpcServerTest() throws Exception {
         connect("60s");
     }
 
@@ -84,7 +84,7 @@ class RpcServerTest {
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
         metrics = new NodeMetrics();
-        server = RpcServer.start(config, logs, metrics, AccessControl.plaintext("n1"), null);
+        server = GrpcServer.start(config, logs, metrics, AccessControl.plaintext("n1"), null);
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .build();
@@ -120,7 +120,7 @@ class RpcServerTest {
     private static void assertFails(ErrorCode code, String message, ThrowingCallable call) {
         assertThatThrownBy(call).isInstanceOfSatisfying(StatusRuntimeException.class, e -> {
             ErrorDetail detail = Objects.requireNonNull(
-                    Objects.requireNonNull(e.getTrailers()).get(Errors.TRAILER));
+                    Objects.requireNonNull(e.getTrailers()).get(GrpcErrors.TRAILER));
             assertThat(detail.getCode()).isEqualTo(code);
             assertThat(detail.getMessage()).contains(message);
         });

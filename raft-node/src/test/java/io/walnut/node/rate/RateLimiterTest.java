@@ -1,13 +1,13 @@
-package io.walnut.node.read;
+package io.walnut.node.rate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-class QuotaTest {
+class RateLimiterTest {
     private static final long SECOND = 1_000_000_000;
     private long now;
-    private final Quota quota = new Quota(() -> now);
+    private final RateLimiter quota = new RateLimiter(() -> now);
 
     @Test
     void aUserThatWaitsAsItIsToldGetsItsRateAndOneSecondMore() {

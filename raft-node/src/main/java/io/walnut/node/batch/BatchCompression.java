@@ -1,4 +1,4 @@
-package io.walnut.node.read;
+package io.walnut.node.batch;
 
 import io.walnut.wal.compress.Codec;
 import io.walnut.wal.compress.Compressor;
@@ -8,7 +8,7 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 
 /**
- * Compresses a batch before it enters the Raft log, so that it takes less room on all disks and between the nodes. No batch of
+ * Compresses a batch before it enters the Raft log, so that it takes less space on all disks and between the nodes. No batch of
  * records begins with a zero byte, which therefore marks a compressed one:
  *
  * <pre>
@@ -43,7 +43,7 @@ public final class BatchCompression {
     }
 
     /** Returns the bytes that the writer of a stored batch sent. */
-    static ByteBuffer expand(ByteBuffer stored) throws IOException {
+    public static ByteBuffer expand(ByteBuffer stored) throws IOException {
         if (stored.remaining() < HEADER_BYTES || stored.get(stored.position()) != 0) {
             return stored;
         }

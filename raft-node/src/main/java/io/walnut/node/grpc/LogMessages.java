@@ -8,8 +8,8 @@ import io.walnut.protocol.v1.LogInfo;
 import io.walnut.wal.logs.Result;
 
 /** Converts the results of the named logs into messages of the protocol. */
-final class Outcomes {
-    private Outcomes() {}
+final class LogMessages {
+    private LogMessages() {}
 
     static LogInfo protocol(io.walnut.wal.logs.LogInfo log) {
         return LogInfo.newBuilder()

@@ -15,8 +15,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-class ErrorsTest {
-    private final Errors errors = new Errors(id -> id.equals("n2") ? Optional.of("host2:7420") : Optional.empty());
+class GrpcErrorsTest {
+    private final GrpcErrors errors =
+            new GrpcErrors(id -> id.equals("n2") ? Optional.of("host2:7420") : Optional.empty());
 
     @ParameterizedTest
     @CsvSource({
@@ -46,7 +47,7 @@ class ErrorsTest {
         assertThat(failure.getStatus().getCode()).isEqualTo(status);
         assertThat(failure.getStatus().getDescription()).isEqualTo("what happened");
         ErrorDetail detail = Objects.requireNonNull(
-                Objects.requireNonNull(failure.getTrailers()).get(Errors.TRAILER));
+                Objects.requireNonNull(failure.getTrailers()).get(GrpcErrors.TRAILER));
         assertThat(detail.getCode()).isEqualTo(code);
         assertThat(detail.getRetryable()).isEqualTo(retryable);
         assertThat(detail.getMayHaveBeenApplied()).isEqualTo(mayHaveBeenApplied);
@@ -58,7 +59,7 @@ class ErrorsTest {
             mode = EnumSource.Mode.EXCLUDE,
             names = {"ERROR_CODE_UNSPECIFIED", "UNRECOGNIZED", "ERROR_CODE_INTERNAL"})
     void noCodeIsForgotten(ErrorCode code) {
-        assertThat(Errors.statusOf(code).getCode()).isNotEqualTo(Status.Code.INTERNAL);
+        assertThat(GrpcErrors.statusOf(code).getCode()).isNotEqualTo(Status.Code.INTERNAL);
     }
 
     @Test
@@ -81,7 +82,7 @@ class ErrorsTest {
 
     @Test
     void anErrorThatQuotesAHugeRequestFitsIntoTheTrailersAndKeepsItsAdvice() {
-        var failure = new Errors(_ -> Optional.empty())
+        var failure = new GrpcErrors(_ -> Optional.empty())
                 .status(RequestException.refused("there is no member '" + "€".repeat(100_000) + "'; list them first"));
 
         String message = Objects.requireNonNull(failure.getStatus().getDescription());

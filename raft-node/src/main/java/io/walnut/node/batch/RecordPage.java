@@ -1,4 +1,4 @@
-package io.walnut.node.read;
+package io.walnut.node.batch;
 
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;

@@ -1,4 +1,4 @@
-package io.walnut.node.read;
+package io.walnut.node.rate;
 
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
  * Limits the rate at which each of many users may spend something, such as bytes. A user can save up one second's worth. A request
  * that is larger is let through, and later ones wait until it is paid for. Not thread-safe.
  */
-public final class Quota {
+public final class RateLimiter {
     private static final long SECOND_NANOS = 1_000_000_000;
 
     /** Beyond this, the user whose last request is the oldest begins anew. */
@@ -20,7 +20,7 @@ public final class Quota {
     /** Kept as an amount, not as a time, so that a new rate takes effect at once. */
     private record Account(double balance, long atNanos) {}
 
-    public Quota(LongSupplier nanoClock) {
+    public RateLimiter(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
     }
 

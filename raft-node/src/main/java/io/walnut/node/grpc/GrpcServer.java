@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The client port of a node, with the log and cluster services, health checks and reflection. Thread-safe. */
-public final class RpcServer implements AutoCloseable {
+public final class GrpcServer implements AutoCloseable {
     private static final Duration GOODBYE = Duration.ofMillis(200);
 
     /** Null inside one process. */
@@ -46,10 +46,10 @@ public final class RpcServer implements AutoCloseable {
     public interface Cluster {
         Optional<String> clientAddress(String nodeId);
 
-        List<BindableService> services(Errors errors, NodeMetrics metrics);
+        List<BindableService> services(GrpcErrors errors, NodeMetrics metrics);
     }
 
-    private RpcServer(
+    private GrpcServer(
             NodeConfig config,
             NodeLogs logs,
             NodeMetrics metrics,
@@ -57,7 +57,8 @@ public final class RpcServer implements AutoCloseable {
             @Nullable ClientPort port,
             @Nullable Cluster group) {
         this.port = port;
-        Errors errors = new Errors(id -> group == null ? GroupLogs.clientAddress(config, id) : group.clientAddress(id));
+        GrpcErrors errors =
+                new GrpcErrors(id -> group == null ? GroupLogs.clientAddress(config, id) : group.clientAddress(id));
         Quotas quotas = new Quotas(config.quota(), metrics);
         boolean hasSockets = port != null;
         this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);
@@ -107,24 +108,24 @@ public final class RpcServer implements AutoCloseable {
      * @param group null to leave out the services for operators
      * @throws IOException if the port cannot be bound; the message names it
      */
-    public static RpcServer start(
+    public static GrpcServer start(
             NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, @Nullable Cluster group)
             throws IOException {
         // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
         long callBytes = Runtime.getRuntime().maxMemory() / 2;
-        return started(new RpcServer(
+        return started(new GrpcServer(
                 config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), group));
     }
 
-    static RpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, long callBytes)
+    static GrpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, long callBytes)
             throws IOException {
-        return started(new RpcServer(
+        return started(new GrpcServer(
                 config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), null));
     }
 
     /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
-    public static RpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
-        return started(new RpcServer(config, logs, metrics, AccessControl.plaintext(config.nodeId()), null, null));
+    public static GrpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
+        return started(new GrpcServer(config, logs, metrics, AccessControl.plaintext(config.nodeId()), null, null));
     }
 
     /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */
@@ -134,7 +135,7 @@ public final class RpcServer implements AutoCloseable {
                 () -> InProcessChannelBuilder.forAddress(address).disableRetry().build(), onClose);
     }
 
-    private static RpcServer started(RpcServer rpc) throws IOException {
+    private static GrpcServer started(GrpcServer rpc) throws IOException {
         try {
             rpc.server.start();
         } catch (IOException e) {

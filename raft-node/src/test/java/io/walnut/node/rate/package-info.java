@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.node.rate;
+
+import org.jspecify.annotations.NullMarked;
