@@ -251,7 +251,8 @@ public final class Node implements AutoCloseable {
                 .withSnapshots(new RaftOptions.Snapshots(
                         config.snapshot().everyBytes(),
                         config.snapshot().every(),
-                        config.snapshot().heapBatches()));
+                        config.snapshot().heapBatches(),
+                        config.snapshot().sendRate()));
     }
 
     /** Returns the current health of this node. Never waits for the disk. */

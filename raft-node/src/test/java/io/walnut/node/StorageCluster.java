@@ -76,7 +76,8 @@ final class StorageCluster implements AutoCloseable {
                                     .withSnapshots(new RaftOptions.Snapshots(
                                             options.snapshots().everyBytes(),
                                             options.snapshots().every(),
-                                            heapBatches))
+                                            heapBatches,
+                                            0))
                                     .withElectionTimeout(Duration.ofSeconds(3)),
                             failure -> {
                                 throw new AssertionError(failure);

@@ -89,10 +89,11 @@ public record NodeConfig(
      * @param everyBytes number of applied bytes
      * @param every time, if anything was applied
      * @param heapBatches number of batches from which their index is moved from the heap into a file
+     * @param sendRate bytes per second at which snapshots are sent to followers; 0 for no limit
      */
-    public record Snapshot(long everyBytes, Duration every, long heapBatches) {
+    public record Snapshot(long everyBytes, Duration every, long heapBatches, long sendRate) {
         public Snapshot(long everyBytes, Duration every) {
-            this(everyBytes, every, Settings.DEFAULT_HEAP_BATCHES);
+            this(everyBytes, every, Settings.DEFAULT_HEAP_BATCHES, Settings.DEFAULT_SNAPSHOT_SEND_RATE);
         }
     }
 
@@ -151,7 +152,8 @@ public record NodeConfig(
                 new Snapshot(
                         get(values, Settings.SNAPSHOT_BYTES),
                         get(values, Settings.SNAPSHOT_EVERY),
-                        get(values, Settings.HEAP_BATCHES)),
+                        get(values, Settings.HEAP_BATCHES),
+                        get(values, Settings.SNAPSHOT_SEND_RATE)),
                 get(values, Settings.ELECTION_TIMEOUT),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
                 SecurityConfig.of(values),

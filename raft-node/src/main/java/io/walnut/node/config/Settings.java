@@ -104,6 +104,12 @@ final class Settings {
             "10m",
             duration(Duration.ofSeconds(1), Duration.ofDays(7)),
             "time after which a snapshot is taken if anything was applied");
+    static final long DEFAULT_SNAPSHOT_SEND_RATE = 256 * MIB;
+    static final Setting<Long> SNAPSHOT_SEND_RATE = new Setting<>(
+            "snapshot.send-rate",
+            ByteSize.print(DEFAULT_SNAPSHOT_SEND_RATE),
+            zeroOrBytes(MIB, 1024 * GIB),
+            "bytes per second at which a leader sends snapshots, to all followers together; 0 for no limit");
     static final int DEFAULT_HEAP_BATCHES = 500_000;
     static final Setting<Integer> HEAP_BATCHES = new Setting<>(
             "index.heap-batches",
@@ -223,6 +229,7 @@ final class Settings {
             APPEND_TIMEOUT,
             SNAPSHOT_BYTES,
             SNAPSHOT_EVERY,
+            SNAPSHOT_SEND_RATE,
             HEAP_BATCHES,
             ELECTION_TIMEOUT,
             CLIENT_BYTES,
@@ -347,6 +354,11 @@ final class Settings {
             }
             return value;
         };
+    }
+
+    private static Function<String, Long> zeroOrBytes(long min, long max) {
+        return text ->
+                ByteSize.parse(text) == 0 ? Long.valueOf(0) : bytes(min, max).apply(text);
     }
 
     private static Function<String, Duration> duration(Duration min, Duration max) {

@@ -9,12 +9,11 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.ConnectionGate;
-import io.walnut.node.net.GatedConnection;
-import io.walnut.node.net.LowPriority;
 import io.walnut.node.net.PortThreads;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.AccessRefusedException;
@@ -49,9 +48,6 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     final int mostCalls;
     private final long mostBytes;
     private final ConnectionGate door;
-    /** The threads for handshakes inherit its priority. */
-    private final PortThreads lobby = new PortThreads("client-lobby", 1, LowPriority.BACKGROUND::forThisThread);
-
     private final PortThreads threads;
     /** By remote and local address, which is all that gRPC tells of a socket. */
     private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
@@ -66,7 +62,6 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         this.mostBytes = mostBytes;
         this.door = new ConnectionGate(guard, "client", "h2", limits.connections());
         this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
-        threads.group().forEach(loop -> loop.execute(() -> {})); // or the lobby would start them, with its priority
         metrics.gauge("walnut_connections_open", door::connections);
         metrics.gauge("walnut_connections_held_bytes", this::heldBytes);
     }
@@ -77,7 +72,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
 
     NettyServerBuilder builder(InetSocketAddress address) {
         return NettyServerBuilder.forAddress(address)
-                .bossEventLoopGroup(lobby.group())
+                .bossEventLoopGroup(threads.group())
                 .workerEventLoopGroup(threads.group())
                 .channelFactory(this::listener)
                 .addTransportFilter(this)
@@ -98,43 +93,38 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
                 .keepAliveTime(30, TimeUnit.SECONDS);
     }
 
-    /** Returns a listening socket whose connections pass the door and the lobby before gRPC gets them. */
+    /** Returns a listening socket whose connections pass the gate before gRPC gets them. */
     private ServerChannel listener() {
         ServerChannel listener = PortThreads.newListener();
         listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
             @Override
             public void channelRead(ChannelHandlerContext context, Object accepted) {
-                Channel channel = (Channel) accepted;
-                var _ = listener.eventLoop().register(channel).addListener(registered -> {
-                    if (registered.isSuccess()) {
-                        GatedConnection visitor = door.enter(channel);
-                        channel.pipeline().addLast(new Http2PrefaceHandler(() -> {
-                            if (enter(channel, visitor)) {
-                                context.fireChannelRead(channel);
-                            }
-                        }));
+                ((Channel) accepted).pipeline().addLast(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        enter(channel);
                     }
                 });
+                context.fireChannelRead(accepted);
             }
         });
         return listener;
     }
 
-    private boolean enter(Channel channel, GatedConnection visitor) {
-        ClientConnection connection = new ClientConnection(visitor, channel, this);
+    private void enter(Channel channel) {
+        ClientConnection connection = new ClientConnection(door.enter(channel), channel, this);
         channel.pipeline().addFirst(connection);
         List<SocketAddress> ends = Arrays.asList(channel.remoteAddress(), channel.localAddress());
         if (connections.putIfAbsent(ends, connection) != null) {
             // The earlier one was reset, but may still hand calls to gRPC. They must not get the identity of this one.
             var _ = channel.close();
-            return false;
+            return;
         }
         var _ = channel.closeFuture()
                 .addListener(_ -> channel.eventLoop().execute(() -> {
                     connections.remove(ends);
                     connection.weighSoon();
                 }));
-        return true;
     }
 
     @Override
@@ -185,7 +175,6 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     @Override
     public void close() {
         door.close();
-        lobby.close();
         threads.close();
     }
 }

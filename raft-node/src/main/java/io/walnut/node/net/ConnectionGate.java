@@ -29,7 +29,7 @@ public final class ConnectionGate implements AutoCloseable {
 
     final RateLimitedWarnings warnings = new RateLimitedWarnings(ConnectionGate.class);
     private final @Nullable TlsContexts tls;
-    private final Handshakes handshakes;
+    private final HandshakeQueue handshakes;
     private final int limit;
     private final Set<GatedConnection> open = ConcurrentHashMap.newKeySet();
 
@@ -47,7 +47,7 @@ public final class ConnectionGate implements AutoCloseable {
         this.guard = guard;
         this.what = "a connection (" + port + " port)";
         this.limit = limit;
-        this.handshakes = new Handshakes(port, System::nanoTime);
+        this.handshakes = HandshakeQueue.forPort(port);
         this.admitted = new FairEvictionSet<>(limit);
         this.tls = guard.usesTls() ? new TlsContexts(guard, protocol) : null;
         guard.afterEachLook(() -> open.forEach(GatedConnection::checkAgain));

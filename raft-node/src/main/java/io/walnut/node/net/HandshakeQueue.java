@@ -1,7 +1,5 @@
 package io.walnut.node.net;
 
-import io.walnut.node.rate.RateLimiter;
-import java.lang.management.ManagementFactory;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.SequencedMap;
@@ -10,64 +8,48 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the steps of a port's TLS handshakes in one thread, which gets a quarter of a core. Addresses take turns. A connection has at
- * most one step here, so the limit for strangers bounds the queue. Thread-safe.
+ * Runs the steps of a port's TLS handshakes in a pool of threads. Remote addresses are served in round-robin order, so one address
+ * cannot starve the others. A connection has at most one step here, so the limit on unauthenticated connections bounds the queue.
+ * Thread-safe.
  */
 final class HandshakeQueue {
-    /** The thread may compute for one second in this many. */
-    private static final int PERIOD_SECONDS = 4;
-
-    private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-    private final Executor thread;
-    private final LongSupplier cpuNanos;
-    private final LongConsumer sleep;
-    /** Owned by the thread. */
-    private final RateLimiter share;
+    private final Executor pool;
+    private final int threads;
 
     // Guarded by this.
     private final SequencedMap<String, SequencedSet<Runnable>> waiting = new LinkedHashMap<>();
-    private boolean running;
+    private int running;
 
-    /**
-     * The thread ends when it is idle, so there is nothing to close.
-     *
-     * @param prepare runs first in each new thread
-     */
-    HandshakeQueue(String name, Runnable prepare) {
-        this(
-                new ThreadPoolExecutor(
-                        0,
-                        1,
-                        30,
-                        TimeUnit.SECONDS,
-                        new LinkedBlockingQueue<>(),
-                        work -> Thread.ofPlatform().daemon().name(name).unstarted(() -> {
-                            prepare.run();
-                            work.run();
-                        })),
-                System::nanoTime,
-                () -> ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime(),
-                LockSupport::parkNanos);
+    HandshakeQueue(Executor pool, int threads) {
+        this.pool = pool;
+        this.threads = threads;
     }
 
-    HandshakeQueue(Executor thread, LongSupplier nanoClock, LongSupplier cpuNanos, LongConsumer sleep) {
-        this.thread = thread;
-        this.cpuNanos = cpuNanos;
-        this.sleep = sleep;
-        this.share = new RateLimiter(() -> nanoClock.getAsLong() / PERIOD_SECONDS);
+    /**
+     * Returns a queue with one thread for every two cores, so that a flood of handshakes leaves cores for established connections.
+     * Idle threads end, so there is nothing to close.
+     */
+    static HandshakeQueue forPort(String port) {
+        int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+        var pool = new ThreadPoolExecutor(
+                threads,
+                threads,
+                30,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                Thread.ofPlatform().daemon().name(port + "-handshakes").factory());
+        pool.allowCoreThreadTimeOut(true);
+        return new HandshakeQueue(pool, threads);
     }
 
     /**
      * Queues a step, which must not throw.
      *
-     * @param begun whether its handshake has had a step before. It then goes first, so that the earlier work is not wasted
+     * @param begun whether an earlier step of this handshake has run. If so, the step goes before the others of its address, so that
+     *     the earlier work is not wasted
      */
     synchronized void add(String address, Runnable step, boolean begun) {
         SequencedSet<Runnable> steps = waiting.computeIfAbsent(address, _ -> new LinkedHashSet<>());
@@ -76,9 +58,9 @@ final class HandshakeQueue {
         } else {
             steps.addLast(step);
         }
-        if (!running) {
-            thread.execute(this::run);
-            running = true;
+        if (running < threads) {
+            pool.execute(this::run);
+            running++;
         }
     }
 
@@ -88,17 +70,14 @@ final class HandshakeQueue {
 
     private void run() {
         for (Runnable step = next(); step != null; step = next()) {
-            long before = cpuNanos.getAsLong();
             step.run();
-            share.spend(this, SECOND_NANOS, cpuNanos.getAsLong() - before);
-            sleep.accept(PERIOD_SECONDS * share.waitNanos(this, SECOND_NANOS));
         }
     }
 
     private synchronized @Nullable Runnable next() {
         var turn = waiting.pollFirstEntry();
         if (turn == null) {
-            running = false;
+            running--;
             return null;
         }
         Runnable step = turn.getValue().removeFirst();

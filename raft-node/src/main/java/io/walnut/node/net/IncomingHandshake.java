@@ -11,11 +11,9 @@ import io.grpc.netty.shaded.io.netty.util.ReferenceCountUtil;
 import io.walnut.node.security.AccessRefusedException;
 import java.net.ProtocolException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
@@ -34,14 +32,10 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     /** The header of a TLS record ends with two bytes of length. */
     private static final int HEADER_BYTES = 5;
 
-    /** A caller that is silent for longer may never answer, and would otherwise count only when its connection ends. */
-    static final Duration ANSWER_TIME = Duration.ofMillis(250);
-
     private record Write(Object bytes, ChannelPromise promise) {}
 
     private final GatedConnection visitor;
     private final Supplier<SslHandler> handlers;
-    private final Handshakes handshakes;
     private final HandshakeQueue queue;
 
     // Owned by the channel's thread.
@@ -53,16 +47,14 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     private @Nullable Step pending;
     private boolean begun;
     private boolean inputEnded;
-    private boolean wasted;
 
     /** Made by the first step. Belongs to the pending step, if there is one. */
     private @Nullable SslHandler tls;
 
-    IncomingHandshake(GatedConnection visitor, Supplier<SslHandler> handlers, Handshakes handshakes) {
+    IncomingHandshake(GatedConnection visitor, Supplier<SslHandler> handlers, HandshakeQueue queue) {
         this.visitor = visitor;
         this.handlers = handlers;
-        this.handshakes = handshakes;
-        this.queue = handshakes.queueOf(visitor.address());
+        this.queue = queue;
     }
 
     @Override
@@ -137,22 +129,8 @@ final class IncomingHandshake extends ChannelDuplexHandler {
         if (tls != null) {
             ReferenceCountUtil.release(tls.engine());
             tls = null;
-            countAsWasted();
         }
         visitor.close();
-    }
-
-    private void countUnlessAnswered() {
-        if (pending == null) {
-            countAsWasted();
-        }
-    }
-
-    private void countAsWasted() {
-        if (!wasted) {
-            wasted = true;
-            handshakes.wastedBy(visitor.address());
-        }
     }
 
     /** Gives the engine one record at a time, so that it takes no data that follows the handshake. */
@@ -226,13 +204,6 @@ final class IncomingHandshake extends ChannelDuplexHandler {
 
         /** Runs in the channel's thread. A step that ends the handshake stays pending, so that no other follows. */
         private void done() {
-            if (!begun) {
-                var _ = context.executor()
-                        .schedule(
-                                IncomingHandshake.this::countUnlessAnswered,
-                                ANSWER_TIME.toMillis(),
-                                TimeUnit.MILLISECONDS);
-            }
             begun = true;
             received.skipBytes(input.readerIndex());
             var _ = context.writeAndFlush(output);

@@ -16,17 +16,7 @@ public final class PortThreads implements AutoCloseable {
     private final EventLoopGroup group;
 
     public PortThreads(String name, int threads) {
-        this(name, threads, () -> {});
-    }
-
-    /** @param prepare runs first in each thread */
-    public PortThreads(String name, int threads, Runnable prepare) {
-        ThreadFactory named = new DefaultThreadFactory(name, true);
-        ThreadFactory prepared = work -> named.newThread(() -> {
-            prepare.run();
-            work.run();
-        });
-        group = newGroup(threads, prepared);
+        group = newGroup(threads, new DefaultThreadFactory(name, true));
     }
 
     /** Netty 4.2 has replacements for these classes, but a service may pin a gRPC before 1.83, which contains Netty 4.1. */

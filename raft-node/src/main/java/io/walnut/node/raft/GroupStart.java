@@ -184,7 +184,8 @@ final class GroupStart {
                 // Ratis would close a removed member. It keeps running, says why it is not ready, and can be added
                 // again.
                 vote -> votes.apply(vote).toBuilder().clearShouldShutdown().build(),
-                members.roster());
+                members.roster(),
+                options.snapshots().sendRate());
     }
 
     private static void every(ScheduledThreadPoolExecutor timer, Duration period, String action, Runnable task) {

@@ -71,10 +71,11 @@ public record RaftOptions(
      * @param every the time since the last snapshot
      * @param heapBatches the number of batches from which their index is moved from the heap, and so from the images of snapshots,
      *     into a file
+     * @param sendRate the bytes per second at which this member sends snapshots, to all followers together; 0 for no limit
      */
-    public record Snapshots(long everyBytes, Duration every, long heapBatches) {
+    public record Snapshots(long everyBytes, Duration every, long heapBatches, long sendRate) {
         public Snapshots(long everyBytes, Duration every) {
-            this(everyBytes, every, IndexMaintenance.HEAP_BATCHES);
+            this(everyBytes, every, IndexMaintenance.HEAP_BATCHES, 0);
         }
 
         public Snapshots {

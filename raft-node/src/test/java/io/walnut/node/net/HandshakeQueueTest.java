@@ -2,34 +2,26 @@ package io.walnut.node.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class HandshakeQueueTest {
     private final List<Runnable> threads = new ArrayList<>();
-    private long nowNanos;
-    private long cpuNanos;
-    private final HandshakeQueue queue =
-            new HandshakeQueue(threads::add, () -> nowNanos, () -> cpuNanos, nanos -> nowNanos += nanos);
+    private final HandshakeQueue queue = new HandshakeQueue(threads::add, 3);
 
     @Test
-    void handshakesGetAQuarterOfACoreAfterTheirFirstSecond() {
-        for (int i = 0; i < 11_000; i++) {
-            queue.add(
-                    "host " + i,
-                    () -> {
-                        cpuNanos += 1_000_000;
-                        nowNanos += 1_000_000;
-                    },
-                    false);
-        }
-        assertThat(threads).hasSize(1);
-        threads.getFirst().run();
+    void stepsUseAllThreadsOfThePoolAndNoMore() {
+        List<Integer> ran = new ArrayList<>();
+        for (int round = 1; round <= 2; round++) {
+            IntStream.range(0, 100).forEach(step -> queue.add("host", () -> ran.add(step), false));
+            assertThat(threads).hasSize(3);
 
-        assertThat(Duration.ofNanos(cpuNanos)).hasSeconds(11);
-        assertThat(Duration.ofNanos(nowNanos).toMillis()).isBetween(39_900L, 40_100L);
+            threads.forEach(Runnable::run);
+            threads.clear();
+            assertThat(ran).hasSize(round * 100);
+        }
     }
 
     @Test

@@ -18,8 +18,6 @@ import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.Map;
 import java.util.Queue;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,9 +28,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class IncomingHandshakeTest {
     private final Queue<Runnable> thread = new ArrayDeque<>();
     private final EmbeddedChannel node = new EmbeddedChannel();
-    private final HandshakeQueue spare = new HandshakeQueue(thread::add, () -> 0, () -> 0, _ -> {});
-    private final Handshakes handshakes =
-            new Handshakes(new HandshakeQueue(thread::add, () -> 0, () -> 0, _ -> {}), spare, () -> 0);
+    private final HandshakeQueue handshakes = new HandshakeQueue(thread::add, 1);
 
     @ParameterizedTest
     @CsvSource({"OPENSSL, OPENSSL, 1", "OPENSSL, JDK, 100000", "JDK, OPENSSL, 100000", "JDK, JDK, 7"})
@@ -60,7 +56,6 @@ class IncomingHandshakeTest {
                     .endpointIdentificationAlgorithm(null)
                     .build()
                     .newHandler(node.alloc()));
-            node.freezeTime();
             var _ = node.writeAndFlush(Unpooled.copiedBuffer("settings", UTF_8));
             var _ = client.writeAndFlush(Unpooled.copiedBuffer("request", UTF_8));
 
@@ -74,56 +69,10 @@ class IncomingHandshakeTest {
                 pass(client, node, readBytes);
             }
 
-            passAnswerTime(node);
-            IntStream.range(0, 20).forEach(_ -> handshakes.wastedBy("a"));
-            assertThat(handshakes.queueOf("a"))
-                    .as("a finished handshake does not count")
-                    .isNotSameAs(spare);
             assertThat(visitor.identify(null).who()).hasToString("peer:n1");
             assertThat(joined(node.inboundMessages()).toString(UTF_8)).isEqualTo("request");
             assertThat(joined(client.inboundMessages()).toString(UTF_8)).isEqualTo("settings");
         }
-    }
-
-    @ParameterizedTest
-    @CsvSource({"true, false", "false, true", "true, true"})
-    void stalledAndAbandonedHandshakesCountOnceAgainstTheirAddress(
-            boolean stalls, boolean closes, @TempDir Path directory) throws Exception {
-        var config = new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none"));
-        try (AccessControl guard = AccessControl.start(config, new NodeMetrics(), InstantSource.system())) {
-            SslContext server = SslContextBuilder.forServer(
-                            guard.certificates().key(), guard.certificates().chain())
-                    .protocols("TLSv1.3")
-                    .build();
-            EmbeddedChannel client = new EmbeddedChannel(SslContextBuilder.forClient()
-                    .endpointIdentificationAlgorithm(null)
-                    .build()
-                    .newHandler(node.alloc()));
-            ByteBuf hello = joined(client.outboundMessages());
-            for (int i = 0; i < 21; i++) {
-                assertThat(handshakes.queueOf("a")).isNotSameAs(spare);
-                EmbeddedChannel socket = new EmbeddedChannel();
-                GatedConnection visitor = new GatedConnection(new ConnectionGate(guard, "peer", "h2", 1), socket, "a");
-                socket.pipeline()
-                        .addLast(
-                                visitor.valve,
-                                new IncomingHandshake(visitor, () -> server.newHandler(socket.alloc()), handshakes));
-                socket.writeInbound(hello.copy());
-                thread.remove().run();
-                if (stalls) {
-                    passAnswerTime(socket);
-                }
-                if (closes) {
-                    socket.finishAndReleaseAll();
-                }
-            }
-            assertThat(handshakes.queueOf("a")).isSameAs(spare);
-        }
-    }
-
-    private static void passAnswerTime(EmbeddedChannel channel) {
-        channel.advanceTimeBy(IncomingHandshake.ANSWER_TIME.toMillis(), TimeUnit.MILLISECONDS);
-        channel.runPendingTasks();
     }
 
     private static void pass(EmbeddedChannel from, EmbeddedChannel to, int readBytes) {

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
-import io.walnut.node.LoweredThreads;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -15,9 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -28,8 +25,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A follower that needs a snapshot, behind a port that the test controls. */
@@ -112,8 +107,7 @@ class SnapshotInstallationTest {
                                         () -> next.handle(call).get(60, TimeUnit.SECONDS));
                             }
                         },
-                        Thread.ofPlatform().daemon()
-                                ::start); // a carrier of virtual threads would keep the low priority
+                        Thread.ofPlatform().daemon()::start);
         started.complete(cluster.start(follower));
         awaitInstalled();
         assertThat(bytesThroughRatis).hasValue(0);
@@ -122,31 +116,6 @@ class SnapshotInstallationTest {
                 "nothing is left",
                 () -> Files.notExists(group.resolve("received"))
                         && Arrays.equals(group.resolve("discarded").toFile().list(), new String[0]));
-    }
-
-    @Test
-    @EnabledOnOs(OS.LINUX)
-    void onlyTheThreadsOfTheTransferHaveALowPriority() throws Exception {
-        Set<String> ofOtherTests = LoweredThreads.names();
-        Set<String> lowered = ConcurrentHashMap.newKeySet();
-        port = (call, next) -> {
-            if (carriesFiles(call)) {
-                lowered.addAll(assertDoesNotThrow(LoweredThreads::names));
-            }
-            return next.handle(call);
-        };
-        cluster.start(follower);
-        awaitInstalled();
-        // A thread inherits the priority of the one that starts it, and a failover starts many.
-        cluster.stop(cluster.awaitLeader());
-        cluster.submit("at another leader");
-        lowered.addAll(LoweredThreads.names());
-
-        List<String> transfer = List.of("snapshot-copy", "snapshot-send", "snapshot-rece", "peer-snapshot");
-        assertThat(lowered)
-                .containsAll(transfer)
-                .allMatch(
-                        name -> name.startsWith("snapshot-") || transfer.contains(name) || ofOtherTests.contains(name));
     }
 
     @Test

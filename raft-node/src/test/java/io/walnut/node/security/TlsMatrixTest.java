@@ -7,7 +7,6 @@ import com.google.protobuf.StringValue;
 import io.grpc.ManagedChannel;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.LoweredThreads;
 import io.walnut.node.certs.DevAuthority;
 import io.walnut.pem.Pem;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
@@ -37,8 +36,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -269,17 +266,6 @@ class TlsMatrixTest {
             assertThat(tls.getInputStream().readNBytes(12))
                     .asString(StandardCharsets.UTF_8)
                     .isEqualTo("HTTP/1.1 200");
-        }
-    }
-
-    @Test
-    @EnabledOnOs(OS.LINUX)
-    void newConnectionsHaveALowPriorityAndCallsDoNot() throws Exception {
-        try (Walnut client = cluster.client(cluster.issue("admin:alice")).build()) {
-            assertThat(client.status().nodeId()).isEqualTo("n1");
-            assertThat(LoweredThreads.names())
-                    .contains("client-lobby-", "client-handsh")
-                    .noneMatch(name -> name.matches("client-port.*|ForkJoinPool.*"));
         }
     }
 

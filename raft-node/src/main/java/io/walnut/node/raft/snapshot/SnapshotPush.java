@@ -2,7 +2,6 @@ package io.walnut.node.raft.snapshot;
 
 import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
-import io.walnut.node.net.LowPriority;
 import io.walnut.wal.io.PastCache;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -44,14 +43,12 @@ public final class SnapshotPush {
 
     private final SnapshotSend source;
     private final Link link;
-    private final AppendsFirst appends;
     private final Consumer<Path> suspect;
 
     /** @param suspect is given each file in which the follower has found damage */
-    public SnapshotPush(SnapshotSend source, Link link, AppendsFirst appends, Consumer<Path> suspect) {
+    public SnapshotPush(SnapshotSend source, Link link, Consumer<Path> suspect) {
         this.source = source;
         this.link = link;
-        this.appends = appends;
         this.suspect = suspect;
     }
 
@@ -66,7 +63,6 @@ public final class SnapshotPush {
             return false;
         }
         var _ = Parallel.map(IntStream.range(0, files.size()).boxed().toList(), FILES_AT_ONCE, file -> {
-            LowPriority.BACKGROUND.forThisThread();
             send(file, there.getLong(file * Long.BYTES), files.get(file).bytes());
             return file;
         });
@@ -107,9 +103,7 @@ public final class SnapshotPush {
             ByteArrayDataOutput part = request(SnapshotReceiver.PART);
             part.writeInt(file);
             part.writeLong(position);
-            appends.await();
             ByteString data = source.read(file, position, buffer);
-            appends.await();
             check(call(part, data), file);
             position += buffer.capacity();
         } while (position < end);

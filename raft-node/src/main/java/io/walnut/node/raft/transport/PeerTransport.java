@@ -61,9 +61,8 @@ final class PeerTransport implements RaftServerRpc {
     /** Sends {@link PeerRequests}. */
     private final Loop asking = new Loop("peer-ask");
 
-    private final Loop snapshots = Loop.inBackground("snapshot-send");
-
     final ReadConfirmations reads = new ReadConfirmations();
+    final SnapshotThrottle snapshotThrottle;
 
     private final RaftServer server;
     private final WalnutRpc.Setup setup;
@@ -81,6 +80,7 @@ final class PeerTransport implements RaftServerRpc {
     PeerTransport(RaftServer server, WalnutRpc.Setup setup) {
         this.server = server;
         this.setup = setup;
+        this.snapshotThrottle = new SnapshotThrottle(setup.snapshotBytesPerSecond(), System::nanoTime);
         this.door = PeerPort.door(setup.guard());
         this.timeout = Duration.ofMillis(
                 RaftServerConfigKeys.Rpc.requestTimeout(server.getProperties()).toLong(TimeUnit.MILLISECONDS));
@@ -137,13 +137,11 @@ final class PeerTransport implements RaftServerRpc {
         return new PeerLink(
                 switch (route.lane) {
                     case DATA -> sending;
-                    case BULK -> asking;
-                    case SNAPSHOT -> snapshots;
+                    case BULK, SNAPSHOT -> asking;
                     case CONTROL -> control;
                 },
                 door,
-                // A thread of the pool would keep the priority of the loop that has started it.
-                route.lane == Lane.SNAPSHOT ? Thread.ofPlatform().daemon().name("snapshot-connect")::start : blocking,
+                blocking,
                 route.lane,
                 server.getId().toString(),
                 route.to.toString(),
@@ -242,6 +240,5 @@ final class PeerTransport implements RaftServerRpc {
         sending.close();
         storing.close();
         asking.close();
-        snapshots.close();
     }
 }

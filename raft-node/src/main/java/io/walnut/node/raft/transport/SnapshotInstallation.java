@@ -1,6 +1,5 @@
 package io.walnut.node.raft.transport;
 
-import io.walnut.node.raft.snapshot.AppendsFirst;
 import io.walnut.node.raft.snapshot.SnapshotPush;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.SnapshotSend;
@@ -23,7 +22,6 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.impl.InstalledMembers;
-import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.StateMachineStorage;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -75,10 +73,7 @@ final class SnapshotInstallation {
                 if (reply.getResult() != InstallSnapshotResult.SUCCESS) {
                     return ended(reply);
                 }
-                RaftLog log = leader.getRaftLog();
-                var appends =
-                        new AppendsFirst(() -> log.getNextIndex() - 1, log::getLastCommittedIndex, System::nanoTime);
-                if (new SnapshotPush(files, this::push, appends, store::suspectFile).run()) {
+                if (new SnapshotPush(files, this::push, store::suspectFile).run()) {
                     return send(List.of(files.completion()));
                 }
             }
@@ -127,6 +122,7 @@ final class SnapshotInstallation {
 
     private InstallSnapshotReplyProto call(InstallSnapshotRequestProto part)
             throws ExecutionException, InterruptedException {
+        appender.transport.snapshotThrottle.acquire(part.getSerializedSize());
         keepLaterEntries();
         InstallSnapshotReplyProto reply = appender.transport
                 .call(appender.getFollowerId(), Lane.DATA, part, InstallSnapshotReplyProto.class)
@@ -136,6 +132,7 @@ final class SnapshotInstallation {
     }
 
     private ByteString push(ByteString request) throws IOException, ExecutionException, InterruptedException {
+        appender.transport.snapshotThrottle.acquire(request.size());
         keepLaterEntries();
         Future<ByteString> answer = PeerRequests.call(
                 leader, appender.getFollowerId().toString(), Lane.SNAPSHOT, SnapshotReceiver.REQUESTS, request);

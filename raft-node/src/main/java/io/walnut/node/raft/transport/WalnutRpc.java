@@ -27,19 +27,21 @@ public final class WalnutRpc implements RpcType {
      * @param address where the peer port listens
      * @param interceptors for the requests of other members, outermost first
      * @param votes applied to each vote that this member receives
+     * @param snapshotBytesPerSecond the limit for sending snapshots, to all followers together; 0 for no limit
      */
     public record Setup(
             InetSocketAddress address,
             AccessControl guard,
             List<PeerCall.Interceptor> interceptors,
             UnaryOperator<RequestVoteReplyProto> votes,
-            Roster roster) {
+            Roster roster,
+            long snapshotBytesPerSecond) {
         public Setup(
                 InetSocketAddress address,
                 AccessControl guard,
                 List<PeerCall.Interceptor> interceptors,
                 UnaryOperator<RequestVoteReplyProto> votes) {
-            this(address, guard, interceptors, votes, Roster.NONE);
+            this(address, guard, interceptors, votes, Roster.NONE, 0);
         }
 
         /** Returns the parameters for Ratis's server. */

@@ -104,13 +104,7 @@ class SnapshotTransferTest {
                 id,
                 1,
                 _ -> InstallSnapshotRequestProto.getDefaultInstance())) {
-            assertThat(new SnapshotPush(
-                                    send,
-                                    link,
-                                    new AppendsFirst(() -> 0, () -> 0, System::nanoTime),
-                                    store::suspectFile)
-                            .run())
-                    .isTrue();
+            assertThat(new SnapshotPush(send, link, store::suspectFile).run()).isTrue();
         }
         for (FileInfo file : snapshot.getFiles()) {
             assertThat(Files.mismatch(

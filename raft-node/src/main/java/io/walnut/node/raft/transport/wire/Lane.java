@@ -6,7 +6,7 @@ public enum Lane {
     DATA,
     /** Requests of our own that may be large or slow. Answers come as soon as they are ready. Older nodes refuse this lane. */
     BULK,
-    /** The files of a snapshot. Like {@link #BULK}, but in threads of a low priority. Older nodes refuse this lane. */
+    /** The files of a snapshot. Like {@link #BULK}, whose requests would otherwise queue behind them. Older nodes refuse this lane. */
     SNAPSHOT,
     /** Everything else. Answers come as soon as they are ready. */
     CONTROL

@@ -2,8 +2,6 @@ package io.walnut.node.raft.transport.wire;
 
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.EventLoop;
-import io.grpc.netty.shaded.io.netty.util.concurrent.GlobalEventExecutor;
-import io.walnut.node.net.LowPriority;
 import io.walnut.node.net.PortThreads;
 import java.time.Duration;
 import java.util.Set;
@@ -23,16 +21,7 @@ public final class Loop implements Executor, AutoCloseable {
     private final Set<Channel> sockets = ConcurrentHashMap.newKeySet();
 
     public Loop(String name) {
-        this(new PortThreads(name, 1));
-    }
-
-    private Loop(PortThreads thread) {
-        events = thread.group().next();
-    }
-
-    /** Returns a loop with {@link LowPriority#BACKGROUND}. It must not start threads that other work needs. */
-    public static Loop inBackground(String name) {
-        return new Loop(new PortThreads(name, 1, LowPriority.BACKGROUND::forThisThread));
+        events = new PortThreads(name, 1).group().next();
     }
 
     /** Has a socket closed with this loop. */
@@ -80,9 +69,6 @@ public final class Loop implements Executor, AutoCloseable {
                 var _ = socket.close();
             }
         });
-        // Netty reports the end of a loop in a shared thread, which would inherit a low priority if this loop started
-        // it.
-        GlobalEventExecutor.INSTANCE.execute(() -> {});
         boolean _ = events.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.SECONDS);
     }
 }

@@ -42,7 +42,6 @@ public final class PeerPort implements AutoCloseable {
     private final Loop control;
     private final Loop data;
     private final Loop bulk = new Loop("peer-bulk");
-    private final Loop snapshots = Loop.inBackground("snapshot-receive");
     private final PeerCall.Handler handler;
     private final Consumer<String> onDisconnected;
     private final RateLimitedWarnings warnings = new RateLimitedWarnings(PeerPort.class);
@@ -80,7 +79,6 @@ public final class PeerPort implements AutoCloseable {
                 .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             bulk.close();
-            snapshots.close();
             throw new IOException(
                     "cannot open the peer port at " + address + ": "
                             + bound.cause().getMessage(),
@@ -101,8 +99,7 @@ public final class PeerPort implements AutoCloseable {
     private Loop loopOf(Lane lane) {
         return switch (lane) {
             case DATA -> data;
-            case BULK -> bulk;
-            case SNAPSHOT -> snapshots;
+            case BULK, SNAPSHOT -> bulk;
             case CONTROL -> control;
         };
     }
@@ -131,7 +128,6 @@ public final class PeerPort implements AutoCloseable {
     public void close() {
         boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
         bulk.close();
-        snapshots.close();
     }
 
     /** Owned by the loop of its channel. */
@@ -253,8 +249,7 @@ public final class PeerPort implements AutoCloseable {
         }
 
         private void closed(Greeting said) {
-            // An election that began in that lane's thread would hand its priority down to the next leader's threads.
-            if (members.remove(said, this) && said.lane() != Lane.SNAPSHOT) {
+            if (members.remove(said, this)) {
                 onDisconnected.accept(said.from());
             }
         }
