@@ -3,34 +3,22 @@ package io.walnut.chaos.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.cli.bench.EndToEnd;
-import io.walnut.client.HostPort;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.IntFunction;
 import java.util.stream.Stream;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLEngine;
 import org.HdrHistogram.Histogram;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,8 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Measures what slow readers, stopped readers and floods cost another client, on three node processes with quotas. Quiet and
  * disturbed phases alternate, so that a change in the machine's speed affects both. A benchmark, not a test: its name keeps it out
- * of the build. {@code -Drow=garbage} measures only the rows with that word in their name, and {@code -Dtls=true} turns on TLS.
- * {@code -Dleader-only=true} leaves out the threads that would disturb a follower, which usually has cores of its own.
+ * of the build. {@code -Drow=flood} measures only the rows with that word in their name.
  * docs/reference/performance.md has the command.
  */
 class IsolationBench {
@@ -51,8 +38,6 @@ class IsolationBench {
     /** The first rounds of a disturbance also keep the compiler busy. The p99 of each is printed apart. */
     private static final int WARM_ROUNDS = Integer.getInteger("warm-rounds", 8);
 
-    private static final boolean LEADER_ONLY = Boolean.getBoolean("leader-only");
-
     private static final int RATE = 200;
     /** A round is marked if the disk took this long for a write that is not the cluster's. */
     private static final int STALL_MILLIS = 30;
@@ -63,7 +48,7 @@ class IsolationBench {
 
     /** What one thread of the disturbing client does until it is interrupted. */
     private interface Work {
-        void run(Walnut client, String node, LongAdder records) throws InterruptedException, IOException;
+        void run(Walnut client, String node, LongAdder records) throws InterruptedException;
     }
 
     private static final class Row {
@@ -89,29 +74,17 @@ class IsolationBench {
 
     @Test
     void measure(@TempDir Path directory) throws Exception {
-        byte[] hello = clientHello();
         List<Row> rows = Stream.of(
                         new Row("slow readers", 3, reader(Duration.ofMillis(20))),
                         new Row("stopped readers", 3, reader(Duration.ofHours(1))),
                         new Row("flood of bytes", 4, flood(64 << 10)),
-                        new Row("flood of requests", 32, flood(10)),
-                        // Before the others, so that the sender is compiled when a node sees its first flood.
-                        new Row("garbage, not to a node", 3, (_, _, connections) -> control(connections)),
-                        new Row(
-                                "garbage",
-                                3,
-                                (_, node, connections) -> connect(node, IsolationBench::garbage, connections)),
-                        new Row(
-                                "garbage like a handshake",
-                                3,
-                                (_, node, connections) -> connect(node, _ -> hello, connections)))
+                        new Row("flood of requests", 32, flood(10)))
                 .filter(row -> row.name.contains(System.getProperty("row", "")))
                 .toList();
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .with("quota.client-bytes", QUOTA_BYTES)
                 .with("quota.client-requests", QUOTA_REQUESTS);
-        try (LocalCluster cluster =
-                LocalCluster.create(directory, Boolean.getBoolean("tls") ? settings.tls(directory) : settings)) {
+        try (LocalCluster cluster = LocalCluster.create(directory, settings)) {
             cluster.start();
             cluster.awaitReady(Duration.ofMinutes(2));
             try (DiskProbe disk = new DiskProbe(directory.resolve("probe"));
@@ -120,14 +93,13 @@ class IsolationBench {
                 writer.createLog(LOG);
                 writer.createLog("flood");
                 warmUp(cluster, reader);
-                String leader = writer.status().leaderId();
                 Callable<Histogram> phase = () -> latencies(List.of(writer), reader, 100, PHASE);
                 for (int round = 0; round < SETTLING_ROUNDS; round++) {
                     Histogram _ = phase.call();
                 }
                 for (Row row : rows) {
                     for (int round = 0; round < WARM_ROUNDS; round++) {
-                        row.first.add("%.0f".formatted(p99(beside(row, cluster, leader, phase))));
+                        row.first.add("%.0f".formatted(p99(beside(row, cluster, phase))));
                     }
                     row.records.reset();
                 }
@@ -135,7 +107,7 @@ class IsolationBench {
                     for (Row row : rows) {
                         long _ = disk.longestMillis();
                         Histogram quiet = phase.call();
-                        Histogram disturbed = beside(row, cluster, leader, phase);
+                        Histogram disturbed = beside(row, cluster, phase);
                         row.quiet.add(quiet);
                         row.disturbed.add(disturbed);
                         long stall = disk.longestMillis();
@@ -174,17 +146,12 @@ class IsolationBench {
         }
     }
 
-    private static Histogram beside(Row row, LocalCluster cluster, String leader, Callable<Histogram> phase)
-            throws Exception {
+    private static Histogram beside(Row row, LocalCluster cluster, Callable<Histogram> phase) throws Exception {
         try (Walnut client = cluster.client().build();
                 ExecutorService threads = Executors.newCachedThreadPool()) {
             List<Future<?>> running = new ArrayList<>();
             for (int i = 0; i < row.threads; i++) {
-                NodeLayout target = cluster.nodes().get(i % cluster.nodes().size());
-                if (LEADER_ONLY && !target.id().equals(leader)) {
-                    continue;
-                }
-                String node = target.endpoint();
+                String node = cluster.nodes().get(i % cluster.nodes().size()).endpoint();
                 running.add(threads.submit(() -> {
                     row.work.run(client, node, row.records);
                     return true;
@@ -219,48 +186,6 @@ class IsolationBench {
                 records.increment();
             }
         };
-    }
-
-    /** Half of the connections send random bytes, and the others stay silent. */
-    private static byte[] garbage(int connection) {
-        byte[] bytes = new byte[connection % 2 * 4096];
-        ThreadLocalRandom.current().nextBytes(bytes);
-        return bytes;
-    }
-
-    /** Returns the first message of a TLS handshake. Repeating it costs the sender nothing, and the node a signature. */
-    private static byte[] clientHello() throws GeneralSecurityException, IOException {
-        SSLEngine engine = SSLContext.getDefault().createSSLEngine();
-        engine.setUseClientMode(true);
-        ByteBuffer hello = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
-        return Arrays.copyOf(
-                hello.array(), engine.wrap(ByteBuffer.allocate(0), hello).bytesProduced());
-    }
-
-    /** Opens a connection every 5 ms, and sends it the bytes for its number. */
-    private static void connect(String node, IntFunction<byte[]> bytes, LongAdder connections)
-            throws InterruptedException, IOException {
-        List<Socket> open = new ArrayList<>();
-        try {
-            while (true) {
-                open.add(new Socket(
-                        InetAddress.getLoopbackAddress(), HostPort.parse(node).port()));
-                open.getLast().getOutputStream().write(bytes.apply(open.size()));
-                connections.increment();
-                Thread.sleep(5);
-            }
-        } finally {
-            for (Socket socket : open) {
-                socket.close();
-            }
-        }
-    }
-
-    /** What the sender and the kernel alone cost on this machine: nothing accepts these connections. */
-    private static void control(LongAdder connections) throws InterruptedException, IOException {
-        try (ServerSocket port = new ServerSocket(0, 4096, InetAddress.getLoopbackAddress())) {
-            connect("127.0.0.1:" + port.getLocalPort(), IsolationBench::garbage, connections);
-        }
     }
 
     private static double p99(Histogram latencies) {

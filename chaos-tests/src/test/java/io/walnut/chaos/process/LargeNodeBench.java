@@ -41,7 +41,7 @@ class LargeNodeBench {
     private static final boolean BACKUPS = Boolean.parseBoolean(System.getProperty("backups", "true"));
     private static final Duration LIMIT = Duration.ofMinutes(20);
 
-    private static final Duration PHASE = Duration.ofSeconds(15);
+    private static final Duration WARM_UP = Duration.ofSeconds(15);
 
     private interface Step {
         void run() throws Exception;
@@ -148,14 +148,9 @@ class LargeNodeBench {
                         "cluster.peers",
                         three.nodes().stream().map(BackupUnderLoadTest::peer).collect(Collectors.joining(",")));
         try (LocalCluster fourth = LocalCluster.create(directory, List.of(node), settings);
-                NumberedLoad load = new NumberedLoad(walnut)) {
+                NumberedLoad _ = new NumberedLoad(walnut)) {
             fourth.start();
-            Thread.sleep(PHASE);
-            double _ = load.p99Millis(); // of the warm-up
-            long stolen = stolenTicks();
-            Thread.sleep(PHASE);
-            double baseline = load.p99Millis();
-            long stolenBefore = stolenTicks() - stolen;
+            Thread.sleep(WARM_UP);
             ClusterMembers members = new ClusterMembers(walnut);
             double seconds = seconds(() -> {
                 members.add(ClusterMembers.Node.parse(BackupUnderLoadTest.peer(node)));
@@ -164,23 +159,12 @@ class LargeNodeBench {
                     return members.list().stream().noneMatch(ClusterMembers.Member::isUnderWay);
                 });
             });
-            double p99 = load.p99Millis();
             print(
                     "fourth member votes after %.1f s: %.0f MiB/s, %.0f %% of writing, %.0f %% of copying",
                     seconds, MIB / seconds, 100 * MIB / seconds / disk.writes, 100 * MIB / seconds / disk.copies);
-            print("p99 of appends: %.1f ms before, %.1f ms meanwhile, %.1f times", baseline, p99, p99 / baseline);
-            print(
-                    "processor time that the hypervisor withheld: %.0f %% of a core before, %.0f %% meanwhile",
-                    (double) stolenBefore / PHASE.toSeconds(), (stolenTicks() - stolen - stolenBefore) / seconds);
             assertThat(walnut.status(node.endpoint()).snapshotIndex()).isPositive();
             members.remove(id);
         }
-    }
-
-    /** In hundredths of a second. A ratio means little if its two phases differ much in this. */
-    private static long stolenTicks() throws IOException {
-        return Long.parseLong(
-                Files.readAllLines(Path.of("/proc/stat")).getFirst().split(" +", -1)[8]);
     }
 
     /** In MiB/s. A new member on this machine reads from the disk that it writes to, as a copy does. */

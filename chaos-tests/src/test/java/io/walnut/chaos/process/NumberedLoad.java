@@ -66,11 +66,6 @@ final class NumberedLoad implements AutoCloseable {
         }
     }
 
-    /** Returns the p99 since the last call. */
-    double p99Millis() {
-        return micros.getIntervalHistogram().getValueAtPercentile(99) / 1000.0;
-    }
-
     /** Stops. Fails if an append has failed, or if one of the nodes does not have each record once and in order. */
     void verifyAt(List<NodeLayout> nodes) {
         close();

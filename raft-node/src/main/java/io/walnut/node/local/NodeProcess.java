@@ -29,17 +29,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The operating system process of one node. Other processes can find it again. Not thread-safe. */
 final class NodeProcess {
-    /** The options that {@code bin/walnut} gives a server, which explains them. */
-    private static final List<String> TUNING = List.of(
-            "-XX:Tier4InvocationThreshold=1000",
-            "-XX:Tier4MinInvocationThreshold=300",
-            "-XX:Tier4CompileThreshold=2000",
-            "-XX:Tier3InvokeNotifyFreqLog=8",
-            "-XX:FreqInlineSize=50",
-            "-XX:MaxInlineLevel=4",
-            "-XX:InlineSmallCode=600",
-            "-XX:MetaspaceSize=128m");
-
     /** The beginning of the line in which the program says why it ends. */
     private static final String REASON = "walnut: ";
 
@@ -120,7 +109,8 @@ final class NodeProcess {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         // This option comes first, because the system shows only the beginning of a long command line.
         command.add(mark());
-        command.addAll(TUNING);
+        // The same options as in bin/walnut. docs/reference/configuration.md explains them.
+        command.add("-XX:MetaspaceSize=128m");
         command.addAll(jvmOptions);
         if (jvmOptions.stream().noneMatch(option -> COLLECTOR.matcher(option).matches())) {
             command.add("-XX:+UseParallelGC");
