@@ -16,7 +16,7 @@
   <properties>
     <lincheck.forks>1</lincheck.forks>
     <maven.javadoc.skip>false</maven.javadoc.skip>
-    <internal.packages>io.walnut.wal.change:io.walnut.wal.compact:io.walnut.wal.engine:io.walnut.wal.files:io.walnut.wal.read:io.walnut.wal.recover:io.walnut.wal.state:io.walnut.wal.write</internal.packages>
+    <internal.packages>io.walnut.wal.internal.*</internal.packages>
   </properties>
 
   <dependencies>

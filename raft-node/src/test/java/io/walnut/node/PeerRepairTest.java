@@ -13,7 +13,7 @@ import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.Rot.Spot;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.protocol.admin.v1.DamagedPlace;
-import io.walnut.wal.tool.WalLook;
+import io.walnut.wal.tool.WalInspector;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -289,7 +289,7 @@ class PeerRepairTest {
         cluster.start(1);
         cluster.assertHeals(hash);
         cluster.stop(1);
-        assertThat(WalLook.verify(cluster.group(1).resolve("wal")).report().holes())
+        assertThat(WalInspector.verify(cluster.group(1).resolve("wal")).report().holes())
                 .isEmpty();
     }
 

@@ -1,6 +1,6 @@
 package io.walnut.wal;
 
-import io.walnut.wal.format.BatchRecords;
+import io.walnut.wal.internal.format.BatchRecords;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 

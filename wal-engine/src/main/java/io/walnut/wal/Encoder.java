@@ -1,6 +1,6 @@
 package io.walnut.wal;
 
-import io.walnut.wal.format.BatchRecords;
+import io.walnut.wal.internal.format.BatchRecords;
 import java.nio.ByteBuffer;
 
 /** Writes a payload straight into the log's buffer. */

@@ -1,6 +1,6 @@
 package io.walnut.wal;
 
-import io.walnut.wal.recover.Scrubber;
+import io.walnut.wal.internal.engine.Scrubber;
 import io.walnut.wal.recovery.ScrubCoverage;
 
 /**

@@ -1,13 +1,9 @@
 package io.walnut.wal;
 
-import io.walnut.wal.engine.Engine;
-import io.walnut.wal.engine.Opening;
+import io.walnut.wal.internal.engine.Engine;
+import io.walnut.wal.internal.uring.BackendSelector;
 import io.walnut.wal.io.BackendInUse;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.io.uring.Backends;
-import io.walnut.wal.read.GapCursor;
-import io.walnut.wal.read.LogCursor;
-import io.walnut.wal.read.Replay;
 import io.walnut.wal.recovery.RecoveryListener;
 import io.walnut.wal.recovery.RecoveryReport;
 import io.walnut.wal.recovery.ScrubListener;
@@ -37,7 +33,7 @@ public final class Wal implements AutoCloseable {
     /** Opens or creates the log in a directory of the file system. */
     public static Wal open(Path directory, WalOptions options) throws WalException {
         try {
-            return open(Backends.open(directory, options.pastPageCache(), options.backend()), options);
+            return open(BackendSelector.open(directory, options.pastPageCache(), options.backend()), options);
         } catch (WalException e) {
             throw e;
         } catch (IOException e) {
@@ -47,7 +43,7 @@ public final class Wal implements AutoCloseable {
 
     /** Opens or creates the log in {@code storage} and takes ownership: closing the log closes the storage. */
     public static Wal open(Storage storage, WalOptions options) throws WalException {
-        Wal wal = new Wal(Opening.open(storage, options));
+        Wal wal = new Wal(Engine.open(storage, options));
         try {
             options.observer().opened(wal);
             return wal;
@@ -59,7 +55,7 @@ public final class Wal implements AutoCloseable {
 
     /** What the open found. */
     public RecoveryReport recoveryReport() {
-        return engine.report;
+        return engine.recoveryReport();
     }
 
     // ---- appending
@@ -73,16 +69,12 @@ public final class Wal implements AutoCloseable {
      * @return LSN of the first record; the others follow
      */
     public long append(Batch batch) throws WalException {
-        return engine.intake.append(batch.records());
+        return engine.append(batch.records());
     }
 
     /** Appends a batch and waits as {@code when} says, regardless of the policy. */
     public long append(Batch batch, Acknowledge when) throws WalException {
-        return switch (when) {
-            case ENQUEUED -> engine.intake.enqueue(batch.records());
-            case WRITTEN -> engine.intake.append(batch.records(), false);
-            case DURABLE -> engine.intake.append(batch.records(), true);
-        };
+        return engine.append(batch.records(), when);
     }
 
     /**
@@ -91,11 +83,7 @@ public final class Wal implements AutoCloseable {
      * log order. Code that depends on them must follow the rules of a {@link DurableListener}.
      */
     public CompletableFuture<Long> appendAsync(Batch batch, Acknowledge when) throws WalException {
-        return switch (when) {
-            case ENQUEUED -> CompletableFuture.completedFuture(engine.intake.enqueue(batch.records()));
-            case WRITTEN -> engine.intake.enqueue(batch.records(), false);
-            case DURABLE -> engine.intake.enqueue(batch.records(), true);
-        };
+        return engine.appendAsync(batch.records(), when);
     }
 
     /**
@@ -105,7 +93,7 @@ public final class Wal implements AutoCloseable {
      * @return LSN of the first record; the others follow
      */
     public long enqueue(Batch batch) throws WalException {
-        return engine.intake.enqueue(batch.records());
+        return engine.append(batch.records(), Acknowledge.ENQUEUED);
     }
 
     /**
@@ -115,62 +103,44 @@ public final class Wal implements AutoCloseable {
      * @return LSN of the first record; the others follow
      */
     public long stage(Batch batch) throws WalException {
-        return engine.intake.stage(batch.records());
+        return engine.stage(batch.records());
     }
 
     /** Waits until an LSN is durable, whatever the policy. A concurrent truncation first makes it durable. */
     public void awaitDurable(long lsn) throws WalException {
-        engine.state.mutex.lock();
-        try {
-            checkAssigned(lsn);
-            engine.writer.await(lsn, true);
-        } finally {
-            engine.state.mutex.unlock();
-        }
+        engine.awaitDurable(lsn);
     }
 
     /** Waits until an LSN is as durable as {@link #append} would have made it. */
     public void awaitAppended(long lsn) throws WalException {
-        engine.state.mutex.lock();
-        try {
-            checkAssigned(lsn);
-            engine.writer.awaitAppended(lsn);
-        } finally {
-            engine.state.mutex.unlock();
-        }
-    }
-
-    private void checkAssigned(long lsn) throws WalRangeException {
-        if (lsn >= engine.state.tail.endLsn()) {
-            throw new WalRangeException(lsn, engine.state.tail.endLsn());
-        }
+        engine.awaitAppended(lsn);
     }
 
     /** Adds a listener, which is told what becomes durable from now on. */
     public void addDurableListener(DurableListener listener) {
-        engine.listeners.add(Objects.requireNonNull(listener, "listener"));
+        engine.addDurableListener(Objects.requireNonNull(listener, "listener"));
     }
 
     // ---- reading
 
     /** The first LSN of the log, or the first that it will have. */
     public long startLsn() {
-        return engine.state.segments.startLsn();
+        return engine.startLsn();
     }
 
     /** The next LSN to be assigned. */
     public long endLsn() {
-        return engine.state.endLsn();
+        return engine.endLsn();
     }
 
     /** Every LSN below is durable. */
     public long durableLsn() {
-        return engine.state.tail.durableLsn();
+        return engine.durableLsn();
     }
 
     /** Reads and verifies one record below {@link #endLsn()}, whether it is durable or not. */
     public WalRecord read(long lsn) throws WalException {
-        return engine.reader.read(lsn);
+        return engine.read(lsn);
     }
 
     /**
@@ -178,12 +148,12 @@ public final class Wal implements AutoCloseable {
      * is sealed. Such a view is valid until the task that was passed to {@code release} has run, which must happen exactly once.
      */
     public ByteBuffer borrow(long lsn, Consumer<Runnable> release) throws WalException {
-        return engine.reader.borrow(lsn, release);
+        return engine.borrow(lsn, release);
     }
 
     /** Reads the tag of a record without copying its payload. */
     public long tag(long lsn) throws WalException {
-        return engine.reader.tag(lsn);
+        return engine.tag(lsn);
     }
 
     /**
@@ -201,12 +171,12 @@ public final class Wal implements AutoCloseable {
      * @param skipped is told of each gap that the cursor has passed. A gap that a compaction left may be reported in parts
      */
     public Cursor cursorOverGaps(long fromLsn, Consumer<Gap> skipped) throws WalException {
-        return new GapCursor(engine.reader, fromLsn, skipped);
+        return engine.cursorOverGaps(fromLsn, skipped);
     }
 
     /** Returns a cursor that can wait for new records. */
     public TailCursor tail(long fromLsn) throws WalException {
-        return new LogCursor(engine.reader, engine.reader.checkFrom(fromLsn));
+        return engine.tail(fromLsn);
     }
 
     /**
@@ -225,15 +195,14 @@ public final class Wal implements AutoCloseable {
         if (threads < 1) {
             throw new IllegalArgumentException("a replay needs a thread, not " + threads);
         }
-        new Replay(engine.reader, engine.reader.pieces(engine.reader.checkFrom(fromLsn), toLsn), consumers)
-                .run(threads);
+        engine.replay(fromLsn, toLsn, threads, consumers);
     }
 
     // ---- changing the log
 
     /** Removes every LSN above {@code lsn}, durable or not. Atomic even in a crash, and durable on return. */
     public void truncateAfter(long lsn) throws WalException {
-        engine.changes.truncateAfter(lsn);
+        engine.truncateAfter(lsn);
     }
 
     /**
@@ -242,22 +211,22 @@ public final class Wal implements AutoCloseable {
      * @throws WalRangeException if {@code lsn} is beyond the durable end
      */
     public void trimBefore(long lsn) throws WalException {
-        engine.changes.trimBefore(lsn);
+        engine.trimBefore(lsn);
     }
 
     /** Bytes of the segment files that {@link #trimBefore} would free; 0 if it would only move the start. */
     public long bytesBelow(long lsn) {
-        return engine.state.segments.bytesBelow(lsn);
+        return engine.bytesBelow(lsn);
     }
 
     /** Removes everything. The next record gets {@code nextLsn}. Atomic even in a crash, and durable on return. */
     public void reset(long nextLsn) throws WalException {
-        engine.changes.reset(nextLsn);
+        engine.reset(nextLsn);
     }
 
     /** Makes everything durable and seals the active segment, unless it is empty. */
     public void roll() throws WalException {
-        engine.changes.roll();
+        engine.roll();
     }
 
     /**
@@ -265,7 +234,7 @@ public final class Wal implements AutoCloseable {
      * removed. Appends, reads and changes go on while the links are made; the checkpoint is the log as it was at the roll.
      */
     public Checkpoint checkpoint(Path targetDirectory) throws WalException {
-        return engine.transfers.checkpoint(targetDirectory);
+        return engine.checkpoint(targetDirectory);
     }
 
     /**
@@ -277,12 +246,12 @@ public final class Wal implements AutoCloseable {
      *     log as it was
      */
     public void adopt(List<Path> segmentFiles, long newEndLsn) throws WalException {
-        engine.transfers.adopt(segmentFiles, newEndLsn, true);
+        engine.adopt(segmentFiles, newEndLsn, true);
     }
 
     /** Like {@link #adopt}, but reads only headers and trailers. A damaged record is found when it is read. */
     public void adoptVerified(List<Path> segmentFiles, long newEndLsn) throws WalException {
-        engine.transfers.adopt(segmentFiles, newEndLsn, false);
+        engine.adopt(segmentFiles, newEndLsn, false);
     }
 
     /**
@@ -298,7 +267,7 @@ public final class Wal implements AutoCloseable {
      * @throws WalCorruptException if records have no good copy; it lists their ranges. That segment is unchanged
      */
     public void repair(LsnRange damaged, Storage copies) throws WalException {
-        engine.repair.run(damaged, copies);
+        engine.repair(damaged, copies);
     }
 
     /**
@@ -325,12 +294,12 @@ public final class Wal implements AutoCloseable {
      */
     public Compaction compact(long toLsn, CompactionFilter filter, RecoveryListener listener)
             throws WalException, InterruptedException {
-        return engine.compactor.run(toLsn, filter, listener);
+        return engine.compact(toLsn, filter, listener);
     }
 
     /** The sealed segments, to verify and replace one by one. */
     public SealedFiles sealedFiles() {
-        return engine.rewriter;
+        return engine.sealedFiles();
     }
 
     // ---- watching, closing
@@ -349,7 +318,7 @@ public final class Wal implements AutoCloseable {
 
     /** How durable writes reach the disk, and why. */
     public BackendInUse backend() {
-        return engine.state.storage.backend();
+        return engine.backend();
     }
 
     /** Figures since the log was opened. */
@@ -359,7 +328,7 @@ public final class Wal implements AutoCloseable {
 
     /** Returns how many sealed segments are open; see {@link WalOptions#openSegments}. */
     public int openSegments() {
-        return engine.state.openSegments.count();
+        return engine.openSegments();
     }
 
     /**

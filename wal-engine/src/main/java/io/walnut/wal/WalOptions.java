@@ -1,7 +1,7 @@
 package io.walnut.wal;
 
-import io.walnut.wal.format.FrameFormat;
-import io.walnut.wal.format.SegmentHeader;
+import io.walnut.wal.internal.format.FrameFormat;
+import io.walnut.wal.internal.format.SegmentHeader;
 import io.walnut.wal.io.Backend;
 import io.walnut.wal.recovery.RecoveryPolicy;
 import java.time.Duration;
@@ -27,7 +27,7 @@ import java.util.function.Supplier;
  *     reads of recent records slower
  * @param compression how batches are compressed, if that makes them smaller
  * @param backend how durable writes reach the disk. The system property and the environment variable that {@link
- *     io.walnut.wal.io.uring.Backends} names take precedence
+ *     io.walnut.wal.internal.uring.BackendSelector} names take precedence
  * @param verification what an open reads of sealed segments
  * @param recovery how an open handles damage
  * @param scrubbing whether sealed segments are verified in the background

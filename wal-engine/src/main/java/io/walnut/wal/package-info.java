@@ -1,4 +1,7 @@
-/** The embeddable write-ahead log: the front door of the engine. */
+/**
+ * An embeddable write-ahead log. Start at {@link io.walnut.wal.Wal}. Packages below {@code io.walnut.wal.internal} are not part of
+ * the API, and may change in any release.
+ */
 @NullMarked
 package io.walnut.wal;
 

@@ -3,8 +3,8 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.SegmentHeader;
-import io.walnut.wal.format.SegmentTrailer;
+import io.walnut.wal.internal.format.SegmentHeader;
+import io.walnut.wal.internal.format.SegmentTrailer;
 import io.walnut.wal.io.FaultyStorage;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

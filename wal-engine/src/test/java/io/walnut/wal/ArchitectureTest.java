@@ -1,8 +1,9 @@
 package io.walnut.wal;
 
-import static com.tngtech.archunit.base.DescribedPredicate.alwaysTrue;
-import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
@@ -10,21 +11,16 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.walnut.wal.internal.engine.Engine;
+import io.walnut.wal.internal.engine.Scrubber;
 import io.walnut.wal.tool.SegmentFile;
 
 /** Which package may depend on which. */
 @AnalyzeClasses(packages = "io.walnut", importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
-    private static final String[] ROOMS = {
-        "io.walnut.wal.change..",
-        "io.walnut.wal.compact..",
-        "io.walnut.wal.engine..",
-        "io.walnut.wal.files..",
-        "io.walnut.wal.read..",
-        "io.walnut.wal.recover..",
-        "io.walnut.wal.state..",
-        "io.walnut.wal.write.."
-    };
+    private static final String API = "io.walnut.wal";
+    private static final String ENGINE = "io.walnut.wal.internal.engine";
+    private static final String RECOVERY = "io.walnut.wal.internal.recovery";
 
     /** No Raft, no gRPC, no Protobuf, nothing of the other modules: the engine is worth using alone. */
     @ArchTest
@@ -32,7 +28,8 @@ class ArchitectureTest {
             .that()
             .resideInAPackage("io.walnut.wal..")
             .and()
-            .resideOutsideOfPackages("io.walnut.wal.bench..", "io.walnut.wal.metrics..", "io.walnut.wal.compress..")
+            .resideOutsideOfPackages(
+                    "io.walnut.wal.bench..", "io.walnut.wal.metrics..", "io.walnut.wal.internal.compress..")
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage("io.walnut.wal..", "java..", "org.slf4j..", "org.jspecify.annotations..");
@@ -46,13 +43,13 @@ class ArchitectureTest {
             .resideInAnyPackage("io.walnut.wal.bench..", "io.walnut.wal.metrics..");
 
     @ArchTest
-    static final ArchRule onlyOneRoomKnowsTheCompressionLibraries = classes()
+    static final ArchRule onlyOnePackageKnowsTheCompressionLibraries = classes()
             .that()
-            .resideInAPackage("io.walnut.wal.compress..")
+            .resideInAPackage("io.walnut.wal.internal.compress..")
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage(
-                    "io.walnut.wal.compress..",
+                    "io.walnut.wal.internal.compress..",
                     "java..",
                     "org.jspecify.annotations..",
                     "net.jpountz..",
@@ -64,24 +61,60 @@ class ArchitectureTest {
             .resideInAPackage("io.walnut.wal..")
             .as("no class of this module is outside io.walnut.wal");
 
-    /** {@code Wal} and {@code Scrub} are the front door: they call the rooms, which know the values of the API. */
+    /** The facade shares its package with the options, values and exceptions that the engine uses, so it is left out here. */
     @ArchTest
     static final ArchRule packagesHaveNoCycles = slices().matching("io.walnut.(**)")
             .should()
             .beFreeOfCycles()
-            .ignoreDependency(equivalentTo(Wal.class), alwaysTrue())
-            .ignoreDependency(equivalentTo(Scrub.class), alwaysTrue());
+            .ignoreDependency(belongToAnyOf(Wal.class, Scrub.class), resideInAPackage(ENGINE));
 
-    /** Their classes are public only because Java has no other way. Users call {@code io.walnut.wal}. */
     @ArchTest
-    static final ArchRule nothingElseUsesTheRooms = noClasses()
+    static final ArchRule nothingBelowTheFacadeKnowsIt = noClasses()
             .that()
-            .resideOutsideOfPackages(ROOMS)
+            .resideInAnyPackage(API, "io.walnut.wal.internal..", "io.walnut.wal.io..", "io.walnut.wal.recovery..")
             .and()
-            .doNotBelongToAnyOf(Wal.class, Scrub.class, SegmentFile.class)
+            .doNotBelongToAnyOf(Wal.class, Scrub.class, WalObserver.class) // WalObserver.opened(Wal) is public API
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage(ROOMS);
+            .belongToAnyOf(Wal.class, Scrub.class);
+
+    @ArchTest
+    static final ArchRule onlyTheFacadeUsesTheEngine = noClasses()
+            .that()
+            .resideOutsideOfPackage(ENGINE)
+            .and()
+            .doNotBelongToAnyOf(Wal.class, Scrub.class)
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage(ENGINE);
+
+    /** The compiler then keeps the mutex, and the state that it guards, inside the package. */
+    @ArchTest
+    static final ArchRule thePartsOfTheEngineArePackagePrivate = classes()
+            .that()
+            .resideInAPackage(ENGINE)
+            .and()
+            .doNotBelongToAnyOf(Engine.class, Scrubber.class)
+            .should()
+            .notBePublic();
+
+    @ArchTest
+    static final ArchRule theEngineHasNoPublicFields = fields().that()
+            .areDeclaredIn(Engine.class)
+            .or()
+            .areDeclaredIn(Scrubber.class)
+            .should()
+            .notBePublic();
+
+    @ArchTest
+    static final ArchRule onlyTheEngineAndOneToolUseRecovery = noClasses()
+            .that()
+            .resideOutsideOfPackages(ENGINE, RECOVERY)
+            .and()
+            .doNotBelongToAnyOf(SegmentFile.class)
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage(RECOVERY);
 
     /** Their index is the same over every log: applied by the node behind Raft, and without it. */
     @ArchTest
@@ -91,17 +124,12 @@ class ArchitectureTest {
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(
-                    "io.walnut.wal",
-                    "io.walnut.wal.io.uring..",
-                    "io.walnut.wal.format..",
-                    "io.walnut.wal.segment..",
-                    "io.walnut.wal.recovery..",
-                    "io.walnut.wal.tool..");
+                    "io.walnut.wal", "io.walnut.wal.internal..", "io.walnut.wal.recovery..", "io.walnut.wal.tool..");
 
     @ArchTest
     static final ArchRule onlyTheStorageTouchesFiles = noClasses()
             .that()
-            .resideInAnyPackage("io.walnut.wal.format..", "io.walnut.wal.logs..", "io.walnut.wal.recovery..")
+            .resideInAnyPackage("io.walnut.wal.internal.format..", "io.walnut.wal.logs..", "io.walnut.wal.recovery..")
             .should()
             .dependOnClassesThat()
             .haveFullyQualifiedName("java.nio.channels.FileChannel")

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeoutPreemptively;
 
-import io.walnut.wal.files.FileNames;
+import io.walnut.wal.internal.segment.FileNames;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.FaultyStorage.Kind;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.CleanMarker;
+import io.walnut.wal.internal.format.CleanMarker;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.FaultyStorage.Kind;
 import io.walnut.wal.io.ForwardingStorage;

@@ -3,13 +3,13 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.files.FileNames;
+import io.walnut.wal.internal.segment.FileNames;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.StorageFullException;
 import io.walnut.wal.recovery.RecoveryListener;
 import io.walnut.wal.recovery.RecoveryPolicy;
 import io.walnut.wal.recovery.ScrubFinding;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -3,10 +3,10 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.SegmentHeader;
+import io.walnut.wal.internal.format.SegmentHeader;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
-import io.walnut.wal.segment.Segment;
-import io.walnut.wal.tool.WalLook;
+import io.walnut.wal.tool.WalInspector;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -108,9 +108,9 @@ class CompressionTest {
             expected = fill(wal, 150);
             taken = wal.checkpoint(checkpoint);
         }
-        assertThat(WalLook.verify(directory).records()).isEqualTo(expected.size());
+        assertThat(WalInspector.verify(directory).records()).isEqualTo(expected.size());
         List<String> looked = new ArrayList<>();
-        WalLook.each(directory, OptionalLong.empty(), lost -> {}, record -> looked.add(Logs.text(record)));
+        WalInspector.each(directory, OptionalLong.empty(), lost -> {}, record -> looked.add(Logs.text(record)));
         assertThat(looked).isEqualTo(expected);
         try (Wal other = Wal.open(root.resolve("other"), options(Compression.none()))) {
             other.adopt(
@@ -126,11 +126,11 @@ class CompressionTest {
         bytes[bytes.length / 2] ^= 1;
         Files.write(first, bytes);
         looked.clear();
-        assertThatThrownBy(() -> WalLook.each(
+        assertThatThrownBy(() -> WalInspector.each(
                         directory, OptionalLong.empty(), lost -> {}, record -> looked.add(Logs.text(record))))
                 .isInstanceOf(WalCorruptException.class);
         assertThat(looked).isNotEmpty().isEqualTo(expected.subList(0, looked.size()));
-        assertThatThrownBy(() -> WalLook.verify(directory)).isInstanceOf(WalCorruptException.class);
+        assertThatThrownBy(() -> WalInspector.verify(directory)).isInstanceOf(WalCorruptException.class);
     }
 
     @ParameterizedTest

@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Named.named;
 
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.SlowSync;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

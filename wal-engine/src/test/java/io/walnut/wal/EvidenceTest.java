@@ -3,7 +3,7 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.FrameFormat;
+import io.walnut.wal.internal.format.FrameFormat;
 import io.walnut.wal.io.FaultyStorage;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

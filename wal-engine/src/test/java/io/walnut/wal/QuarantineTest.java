@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
 
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.recovery.Hole;
 import io.walnut.wal.recovery.RecoveryPolicy;
 import io.walnut.wal.recovery.RecoveryPolicy.OnCorruption;
 import io.walnut.wal.recovery.RecoveryProgress;
 import io.walnut.wal.recovery.Verdict;
-import io.walnut.wal.segment.Segment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -2,8 +2,8 @@ package io.walnut.wal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

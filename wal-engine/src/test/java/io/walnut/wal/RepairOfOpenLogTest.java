@@ -3,18 +3,18 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.files.FileNames;
+import io.walnut.wal.internal.segment.FileNames;
+import io.walnut.wal.internal.segment.Segment;
+import io.walnut.wal.internal.uring.BackendSelector;
 import io.walnut.wal.io.Backend;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.QuietLog;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
-import io.walnut.wal.io.uring.Backends;
 import io.walnut.wal.recovery.RecoveryPolicy;
 import io.walnut.wal.recovery.ScrubFinding;
 import io.walnut.wal.recovery.SegmentFinding;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
@@ -86,7 +86,7 @@ class RepairOfOpenLogTest {
     Path directory;
 
     private Storage files() throws IOException {
-        return Backends.open(directory, true, Backend.AUTO);
+        return BackendSelector.open(directory, true, Backend.AUTO);
     }
 
     private void damageFile(String name, int at) throws IOException {
@@ -505,7 +505,7 @@ class RepairOfOpenLogTest {
                     }
                 }));
             }
-            try (Storage copies = Backends.open(made, false, Backend.PORTABLE)) {
+            try (Storage copies = BackendSelector.open(made, false, Backend.PORTABLE)) {
                 for (int i = 0; i < 4; i++) {
                     wal.repair(new LsnRange(25 + i, 45), copies);
                     if (i == 2) {

@@ -3,10 +3,10 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.Manifest;
+import io.walnut.wal.internal.format.Manifest;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.recovery.RecoveryPolicy;
-import io.walnut.wal.segment.Segment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;

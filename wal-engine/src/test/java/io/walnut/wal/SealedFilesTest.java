@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.wal.SealedFiles.Part;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.QuietLog;
 import io.walnut.wal.recovery.RecoveryPolicy;
-import io.walnut.wal.segment.Segment;
 import io.walnut.wal.tool.ManifestRebuild;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -80,7 +80,7 @@ class SeveralInFlightTest {
 
     private static boolean isParkedOnGroup(Thread thread) {
         Object blocker = LockSupport.getBlocker(thread);
-        return blocker != null && blocker.getClass().getSimpleName().equals("Group");
+        return blocker != null && blocker.getClass().getSimpleName().equals("WriteGroup");
     }
 
     /** 0 is durable, 1 is held back, 2 has come to the disk. */

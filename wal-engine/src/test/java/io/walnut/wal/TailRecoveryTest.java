@@ -3,9 +3,9 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.SegmentHeader;
+import io.walnut.wal.internal.format.SegmentHeader;
+import io.walnut.wal.internal.segment.TailScan;
 import io.walnut.wal.io.FaultyStorage;
-import io.walnut.wal.segment.TailScan;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;

@@ -3,12 +3,12 @@ package io.walnut.wal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.walnut.wal.format.SegmentTrailer;
+import io.walnut.wal.internal.format.SegmentTrailer;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.QuietLog;
 import io.walnut.wal.io.StorageFile;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

@@ -1,7 +1,7 @@
 package io.walnut.node.batch;
 
-import io.walnut.wal.compress.Codec;
-import io.walnut.wal.compress.Compressor;
+import io.walnut.wal.internal.compress.Codec;
+import io.walnut.wal.internal.compress.Compressor;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

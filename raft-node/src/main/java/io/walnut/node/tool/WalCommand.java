@@ -12,7 +12,7 @@ import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
 import io.walnut.wal.store.StoreIndexCheck;
-import io.walnut.wal.tool.WalLook;
+import io.walnut.wal.tool.WalInspector;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -96,7 +96,7 @@ public final class WalCommand implements Runnable {
 
     /** Finds the log of a directory: the directory itself, or the place below it where a node keeps its log. */
     private static Path logDirectory(Path given) throws IOException {
-        if (!Files.isDirectory(given) || WalLook.isLog(given)) {
+        if (!Files.isDirectory(given) || WalInspector.isLog(given)) {
             return given;
         }
         for (Path groups : List.of(given.resolve("data").resolve("raft"), given.resolve("raft"), given)) {
@@ -132,7 +132,7 @@ public final class WalCommand implements Runnable {
         @Override
         void look(Path log, PrintWriter out) throws IOException {
             try (VerifyBar bar = new VerifyBar()) {
-                WalLook.Verified verified = WalLook.verify(log, bar);
+                WalInspector.Verified verified = WalInspector.verify(log, bar);
                 Map<String, Object> read = new LinkedHashMap<>();
                 read.put("records", verified.records());
                 read.put("payload_bytes", verified.payloadBytes());
@@ -191,7 +191,7 @@ public final class WalCommand implements Runnable {
             boolean whole = false;
             try {
                 OptionalLong first = from < 0 ? OptionalLong.empty() : OptionalLong.of(from);
-                WalLook.each(log, first, lost -> reportLost(lost, out), record -> {
+                WalInspector.each(log, first, lost -> reportLost(lost, out), record -> {
                     if (printed < limit) {
                         print(record, out);
                         printed++;

@@ -61,7 +61,7 @@ final class WalRepairCommand extends WalCommand.Verb {
         WalRepair.Consent consent = new WalRepair.Consent(
                 Optional.ofNullable(from), end == null ? OptionalLong.empty() : OptionalLong.of(end), quarantine);
         try (VerifyBar bar = new VerifyBar()) {
-            RecoveryReport report = yes ? WalRepair.run(log, consent, bar) : WalRepair.look(log, consent, bar);
+            RecoveryReport report = yes ? WalRepair.run(log, consent, bar) : WalRepair.dryRun(log, consent, bar);
             boolean good = isGood(report);
             WalReport.print(log, report, form.output(), Map.of("changed", yes && !good), out);
             if (form.output() == Output.TABLE) {

@@ -1,10 +1,10 @@
 package io.walnut.node.raft;
 
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.io.StorageFullException;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;

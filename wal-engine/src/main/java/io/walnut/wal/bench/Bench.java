@@ -2,8 +2,8 @@ package io.walnut.wal.bench;
 
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.bench.RowResult.Reference;
+import io.walnut.wal.internal.uring.BackendSelector;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.io.uring.Backends;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -86,7 +86,7 @@ public final class Bench implements AutoCloseable {
 
     private void noteBackend(WalSubject log) {
         WalOptions options = log.options();
-        try (Storage chosen = Backends.open(directory, options.pastPageCache(), options.backend())) {
+        try (Storage chosen = BackendSelector.open(directory, options.pastPageCache(), options.backend())) {
             note(log.name() + " writes by " + chosen.backend().backend() + ": "
                     + chosen.backend().reason());
         } catch (IOException e) {

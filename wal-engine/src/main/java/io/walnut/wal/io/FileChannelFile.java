@@ -1,6 +1,6 @@
 package io.walnut.wal.io;
 
-import io.walnut.wal.format.Blocks;
+import io.walnut.wal.internal.format.Blocks;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;

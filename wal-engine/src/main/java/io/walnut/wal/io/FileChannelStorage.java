@@ -1,6 +1,6 @@
 package io.walnut.wal.io;
 
-import io.walnut.wal.format.Blocks;
+import io.walnut.wal.internal.format.Blocks;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.AsynchronousFileChannel;

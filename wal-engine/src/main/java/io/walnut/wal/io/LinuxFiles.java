@@ -53,7 +53,7 @@ final class LinuxFiles {
                 call("posix_fadvise", file, descriptor -> (int) Calls.ADVISE.invokeExact(descriptor, 0L, 0L, DONTNEED));
     }
 
-    /** See {@link PastCache#writeOut}. */
+    /** See {@link DirectIo#writeOut}. */
     static boolean writeOut(Path file) {
         return call("sync_file_range", file, descriptor ->
                 (int) Calls.WRITE_OUT.invokeExact(descriptor, 0L, 0L, WRITE_AND_WAIT));

@@ -75,7 +75,7 @@ public interface Storage extends AutoCloseable {
      * @param depth maximum number of writes in flight, at least 1
      */
     default DurableWrites durableWrites(int depth) throws IOException {
-        return new WritesInTurn(depth);
+        return new SequentialWrites(depth);
     }
 
     /** Returns how durable writes reach the disk, and why. */

@@ -15,9 +15,9 @@ public final class BatchView {
     private static final int ABSENT = -1;
     private static final ByteBuffer EMPTY = ByteBuffer.allocate(0).asReadOnlyBuffer();
 
-    private final Scanner batch = new Scanner();
-    private final Scanner record = new Scanner();
-    private final Scanner header = new Scanner();
+    private final FieldReader batch = new FieldReader();
+    private final FieldReader record = new FieldReader();
+    private final FieldReader header = new FieldReader();
     private ByteBuffer bytes = EMPTY;
 
     private long batchTimeMs;
@@ -66,7 +66,7 @@ public final class BatchView {
     public boolean next() throws MalformedRecordException {
         while (batch.hasNext()) {
             long tag = batch.tag();
-            if (tag != Fields.RECORD) {
+            if (tag != FieldTags.RECORD) {
                 batch.skip(tag, 1);
                 continue;
             }
@@ -95,26 +95,26 @@ public final class BatchView {
         while (record.hasNext()) {
             int start = record.at();
             long tag = record.tag();
-            if (tag == Fields.KEY) {
+            if (tag == FieldTags.KEY) {
                 keyLength = record.length();
                 keyAt = record.at();
                 record.jumpTo(keyAt + keyLength);
-            } else if (tag == Fields.VALUE) {
+            } else if (tag == FieldTags.VALUE) {
                 valueLength = record.length();
                 valueAt = record.at();
                 record.jumpTo(valueAt + valueLength);
-            } else if (tag == Fields.HEADER) {
+            } else if (tag == FieldTags.HEADER) {
                 int length = record.length();
                 if (headerCount++ == 0) {
                     firstHeaderAt = start;
                 }
                 scanHeader(record.at(), length, null);
                 record.jumpTo(record.at() + length);
-            } else if (tag == Fields.TIME) {
+            } else if (tag == FieldTags.TIME) {
                 timeMs = record.number();
-            } else if (tag == Fields.DELETES) {
+            } else if (tag == FieldTags.DELETES) {
                 deletes = record.number() != 0;
-            } else if (tag == Fields.TIME_TO_LIVE) {
+            } else if (tag == FieldTags.TIME_TO_LIVE) {
                 timeToLiveMs = record.number();
                 if (timeToLiveMs < 0) {
                     throw new MalformedRecordException("the time to live has more than 63 bits", start);
@@ -136,12 +136,12 @@ public final class BatchView {
         header.over(bytes, from, from + length);
         while (header.hasNext()) {
             long tag = header.tag();
-            if (tag == Fields.NAME) {
+            if (tag == FieldTags.NAME) {
                 nameLength = header.length();
                 nameAt = header.at();
                 header.jumpTo(nameAt + nameLength);
                 header.checkUtf8(nameAt, nameLength);
-            } else if (tag == Fields.VALUE) {
+            } else if (tag == FieldTags.VALUE) {
                 headerValueLength = header.length();
                 headerValueAt = header.at();
                 header.jumpTo(headerValueAt + headerValueLength);
@@ -202,7 +202,7 @@ public final class BatchView {
             record.over(bytes, firstHeaderAt, recordEnd);
             while (record.hasNext()) {
                 long tag = record.tag();
-                if (tag == Fields.HEADER) {
+                if (tag == FieldTags.HEADER) {
                     int length = record.length();
                     scanHeader(record.at(), length, consumer);
                     record.jumpTo(record.at() + length);

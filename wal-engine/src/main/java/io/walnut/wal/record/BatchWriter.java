@@ -48,11 +48,11 @@ public final class BatchWriter {
         }
         begin(key, value.length, headers, timeMs, timeToLiveMs, false);
         if (value.length > 0) {
-            bytes(Fields.VALUE, value);
+            bytes(FieldTags.VALUE, value);
         }
         headersAndTime(headers, timeMs);
         if (timeToLiveMs != FOR_EVER) {
-            number(Fields.TIME_TO_LIVE, timeToLiveMs);
+            number(FieldTags.TIME_TO_LIVE, timeToLiveMs);
         }
         return this;
     }
@@ -66,7 +66,7 @@ public final class BatchWriter {
     public BatchWriter delete(byte[] key, List<Header> headers, long timeMs) {
         begin(key, 0, headers, timeMs, FOR_EVER, true);
         headersAndTime(headers, timeMs);
-        number(Fields.DELETES, 1);
+        number(FieldTags.DELETES, 1);
         return this;
     }
 
@@ -105,10 +105,10 @@ public final class BatchWriter {
             buffer =
                     Arrays.copyOf(buffer, (int) Math.max(needed, Math.min(Integer.MAX_VALUE - 64, 2L * buffer.length)));
         }
-        buffer[size++] = Fields.RECORD;
+        buffer[size++] = FieldTags.RECORD;
         varint(length);
         if (key != null) {
-            bytes(Fields.KEY, key);
+            bytes(FieldTags.KEY, key);
         }
         count++;
     }
@@ -116,17 +116,17 @@ public final class BatchWriter {
     private void headersAndTime(List<Header> headers, long timeMs) {
         for (int i = 0; i < headers.size(); i++) {
             Header header = headers.get(i);
-            buffer[size++] = Fields.HEADER;
+            buffer[size++] = FieldTags.HEADER;
             varint(headerSize(header));
             if (header.nameBytes.length > 0) {
-                bytes(Fields.NAME, header.nameBytes);
+                bytes(FieldTags.NAME, header.nameBytes);
             }
             if (header.value.length > 0) {
-                bytes(Fields.VALUE, header.value);
+                bytes(FieldTags.VALUE, header.value);
             }
         }
         if (timeMs != BATCH_TIME) {
-            number(Fields.TIME, timeMs);
+            number(FieldTags.TIME, timeMs);
         }
     }
 

@@ -7,8 +7,8 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalStats;
+import io.walnut.wal.internal.uring.BackendSelector;
 import io.walnut.wal.io.Storage;
-import io.walnut.wal.io.uring.Backends;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
@@ -72,7 +72,7 @@ public final class LogStore implements AutoCloseable {
         WalOptions wal = options.wal();
         Storage storage;
         try {
-            storage = Backends.open(directory, wal.pastPageCache(), wal.backend());
+            storage = BackendSelector.open(directory, wal.pastPageCache(), wal.backend());
         } catch (IOException e) {
             throw WalIoException.cannotUse(directory, e);
         }

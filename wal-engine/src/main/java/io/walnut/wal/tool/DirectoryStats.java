@@ -1,17 +1,17 @@
 package io.walnut.wal.tool;
 
 import io.walnut.wal.WalCorruptException;
-import io.walnut.wal.format.CleanMarker;
-import io.walnut.wal.format.InvalidBytesException;
-import io.walnut.wal.format.Manifest;
-import io.walnut.wal.format.NewerVersionException;
-import io.walnut.wal.format.SegmentHeader;
-import io.walnut.wal.format.SegmentTrailer;
+import io.walnut.wal.internal.format.CleanMarker;
+import io.walnut.wal.internal.format.InvalidBytesException;
+import io.walnut.wal.internal.format.Manifest;
+import io.walnut.wal.internal.format.NewerVersionException;
+import io.walnut.wal.internal.format.SegmentHeader;
+import io.walnut.wal.internal.format.SegmentTrailer;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.recovery.Hole;
-import io.walnut.wal.segment.Segment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -100,7 +100,7 @@ public record DirectoryStats(
      * @throws IOException also if the directory contains no log
      */
     public static DirectoryStats of(Path directory) throws IOException {
-        WalLook.requireLog(directory);
+        WalInspector.requireLog(directory);
         try (Storage storage = FileChannelStorage.existing(directory)) {
             for (int attempt = 1; ; attempt++) {
                 try {

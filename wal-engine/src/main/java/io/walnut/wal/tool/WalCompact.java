@@ -26,7 +26,7 @@ public final class WalCompact {
      */
     public static Compaction run(Path directory, Optional<Duration> byKey, RecoveryListener listener)
             throws IOException, InterruptedException {
-        WalLook.requireLog(directory);
+        WalInspector.requireLog(directory);
         try (Wal wal = Wal.open(FileChannelStorage.at(directory), WalOptions.defaults())) {
             CompactionFilter filter = byKey.isPresent()
                     ? CompactionByKey.of(wal, byKey.get(), System.currentTimeMillis())

@@ -30,8 +30,19 @@ public final class WalRepair {
     public record Consent(Optional<Path> copies, OptionalLong endLsn, boolean quarantine) {}
 
     /** Returns the report that {@link #run} would return, without changing anything. */
+    public static RecoveryReport dryRun(Path directory, Consent consent, RecoveryListener listener) throws IOException {
+        return open(WalInspector.overlay(directory), consent, listener);
+    }
+
+    /**
+     * The former name of {@link #dryRun}.
+     *
+     * @deprecated use {@link #dryRun}
+     */
+    @Deprecated
+    @SuppressWarnings("InlineMeSuggester") // the engine does not depend on Error Prone's annotations
     public static RecoveryReport look(Path directory, Consent consent, RecoveryListener listener) throws IOException {
-        return open(WalLook.overlay(directory), consent, listener);
+        return dryRun(directory, consent, listener);
     }
 
     /**
@@ -42,7 +53,7 @@ public final class WalRepair {
      * @throws io.walnut.wal.WalLockedException if a process has the log open
      */
     public static RecoveryReport run(Path directory, Consent consent, RecoveryListener listener) throws IOException {
-        WalLook.requireLog(directory);
+        WalInspector.requireLog(directory);
         return open(FileChannelStorage.at(directory), consent, listener);
     }
 

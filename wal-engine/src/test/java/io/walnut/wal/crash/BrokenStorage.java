@@ -1,6 +1,6 @@
 package io.walnut.wal.crash;
 
-import io.walnut.wal.format.Manifest;
+import io.walnut.wal.internal.format.Manifest;
 import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;

@@ -2,9 +2,9 @@ package io.walnut.wal.crash;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.wal.format.Blocks;
-import io.walnut.wal.format.FrameFormat;
-import io.walnut.wal.format.InvalidBytesException;
+import io.walnut.wal.internal.format.Blocks;
+import io.walnut.wal.internal.format.FrameFormat;
+import io.walnut.wal.internal.format.InvalidBytesException;
 import io.walnut.wal.io.ForwardingStorage;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;

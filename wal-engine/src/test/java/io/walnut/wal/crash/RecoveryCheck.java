@@ -2,7 +2,7 @@ package io.walnut.wal.crash;
 
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
-import io.walnut.wal.format.Blocks;
+import io.walnut.wal.internal.format.Blocks;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.recovery.RecoveryReport;

@@ -3,8 +3,8 @@ package io.walnut.wal.crash;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.wal.Wal;
+import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
-import io.walnut.wal.segment.Segment;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;

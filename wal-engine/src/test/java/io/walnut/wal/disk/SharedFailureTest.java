@@ -2,13 +2,13 @@ package io.walnut.wal.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.wal.internal.uring.BackendSelector;
 import io.walnut.wal.io.Backend;
 import io.walnut.wal.io.DurableWriteException;
 import io.walnut.wal.io.DurableWrites;
 import io.walnut.wal.io.FileChannelStorage;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
-import io.walnut.wal.io.uring.Backends;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -44,7 +44,8 @@ class SharedFailureTest {
 
     @Test
     void norByIoUring() throws Exception {
-        onHalfADisk(directory -> Backends.open(directory, true, Backend.IO_URING), SharedFailureTest::byOneThread);
+        onHalfADisk(
+                directory -> BackendSelector.open(directory, true, Backend.IO_URING), SharedFailureTest::byOneThread);
     }
 
     private interface Writers {

@@ -1,7 +1,7 @@
 package io.walnut.wal.jmh;
 
-import io.walnut.wal.format.FrameFormat;
-import io.walnut.wal.format.InvalidBytesException;
+import io.walnut.wal.internal.format.FrameFormat;
+import io.walnut.wal.internal.format.InvalidBytesException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.SplittableRandom;

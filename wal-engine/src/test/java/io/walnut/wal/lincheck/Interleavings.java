@@ -27,15 +27,15 @@ final class Interleavings {
 
     /** Where a thread touches only what is its own, or what a lock of the storage in memory guards for the length of a call. */
     private static final List<String> ALONE = List.of(
-            "io.walnut.wal.format.",
+            "io.walnut.wal.internal.format.",
             "io.walnut.wal.io.",
             "io.walnut.wal.recovery.",
-            "io.walnut.wal.segment.Mappings",
+            "io.walnut.wal.internal.segment.Mappings",
             "io.walnut.wal.Batch",
-            "io.walnut.wal.files.SealedSegments",
-            "io.walnut.wal.recover.Recovery",
-            "io.walnut.wal.recover.TailFile",
-            "io.walnut.wal.segment.TailScan",
+            "io.walnut.wal.internal.recovery.SealedSegments",
+            "io.walnut.wal.internal.recovery.Recovery",
+            "io.walnut.wal.internal.recovery.TailFile",
+            "io.walnut.wal.internal.segment.TailScan",
             "io.walnut.wal.WalOptions",
             "io.walnut.wal.lincheck.Disk",
             "org.slf4j.",

@@ -156,7 +156,7 @@ class BatchCodecTest {
                 bytes = new byte[random.nextInt(40)];
                 random.nextBytes(bytes);
                 if (bytes.length > 1) {
-                    bytes[0] = Fields.RECORD;
+                    bytes[0] = FieldTags.RECORD;
                     bytes[1] = (byte) (bytes.length - 2);
                 }
             } else {

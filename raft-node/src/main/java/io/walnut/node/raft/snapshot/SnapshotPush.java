@@ -2,7 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import com.google.common.io.ByteArrayDataOutput;
 import com.google.common.io.ByteStreams;
-import io.walnut.wal.io.PastCache;
+import io.walnut.wal.io.DirectIo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -97,7 +97,7 @@ public final class SnapshotPush {
         if (from == end && end > 0) {
             return;
         }
-        ByteBuffer buffer = PastCache.buffer(SnapshotFile.PART_BYTES);
+        ByteBuffer buffer = DirectIo.buffer(SnapshotFile.PART_BYTES);
         long position = from;
         do {
             ByteArrayDataOutput part = request(SnapshotReceiver.PART);

@@ -3,7 +3,7 @@ package io.walnut.node.raft.snapshot;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
-import io.walnut.wal.io.PastCache;
+import io.walnut.wal.io.DirectIo;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -169,7 +169,7 @@ public final class SnapshotReceiver {
                     out.write(bytes, end - bytes.remaining());
                 }
                 // Each part goes to the disk at once, because a larger sync would hold up others on the same disk.
-                if (end == file.bytes() || !PastCache.writeOut(unfinished(file))) {
+                if (end == file.bytes() || !DirectIo.writeOut(unfinished(file))) {
                     sync(file, out);
                 }
             }
@@ -195,7 +195,7 @@ public final class SnapshotReceiver {
                     e instanceof WalCorruptException ? DAMAGED : FAILED,
                     "its copy of " + file.name() + " is not usable: " + e.getMessage());
         }
-        PastCache.forget(unfinished(file));
+        DirectIo.forget(unfinished(file));
         Files.move(unfinished(file), finished(file), StandardCopyOption.ATOMIC_MOVE);
         return reply(OK, "");
     }

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.snapshot;
 
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.wal.io.PastCache;
+import io.walnut.wal.io.DirectIo;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -51,7 +51,7 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
     private final int chunkBytes;
     private final Function<SnapshotChunkProto, InstallSnapshotRequestProto> envelope;
     private final Path links;
-    private final PastCache pastCache;
+    private final DirectIo pastCache;
     private final List<Linked> files = new ArrayList<>();
     private long totalBytes;
 
@@ -72,7 +72,7 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
         this.requestId = requestId;
         this.chunkBytes = chunkBytes;
         this.envelope = envelope;
-        this.pastCache = new PastCache(directory);
+        this.pastCache = new DirectIo(directory);
         this.links = directory.resolveSibling(LINKS).resolve(requestId);
         try {
             for (FileInfo file : snapshot.getFiles()) {
@@ -182,8 +182,8 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
             int length = (int) Math.min(chunkBytes, from.bytes - position);
             ByteString data;
             try {
-                int before = position % PastCache.ALIGNMENT;
-                int aligned = Math.ceilDiv(before + length, PastCache.ALIGNMENT) * PastCache.ALIGNMENT;
+                int before = position % DirectIo.ALIGNMENT;
+                int aligned = Math.ceilDiv(before + length, DirectIo.ALIGNMENT) * DirectIo.ALIGNMENT;
                 data = read(file, position - before, ByteBuffer.allocate(aligned))
                         .substring(before, before + length);
             } catch (IOException e) {

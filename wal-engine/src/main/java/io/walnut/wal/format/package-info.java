@@ -1,8 +1,0 @@
-/**
- * The layouts of the files on disk with their readers and writers, one class for each. {@code docs/internals/format.md} describes the
- * format. Imports nothing else of the engine.
- */
-@NullMarked
-package io.walnut.wal.format;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.wal.internal.segment;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.walnut.wal.internal.uring;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.walnut.wal.io.uring;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.walnut.wal.segment;
-
-import org.jspecify.annotations.NullMarked;
