@@ -4,13 +4,12 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.grpc.GroupLogs;
 import io.walnut.node.grpc.HeapGuard;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.health.VoterDisks;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -32,8 +31,6 @@ final class StorageWatch implements AutoCloseable {
 
     /** Usually short enough to learn of a full disk before the node's last prepared segment is full. */
     private static final Duration EVERY = Duration.ofMillis(250);
-
-    private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
     private final RaftGroupNode group;
     private final GroupLogs logs;
@@ -82,31 +79,15 @@ final class StorageWatch implements AutoCloseable {
                         .toList(),
                 followers.keySet());
         logs.correctTime();
-        List<String> voters =
-                group.members().stream().filter(Member::votes).map(Member::id).toList();
-        followers.keySet().retainAll(voters);
-        int members = voters.size();
-        boolean self = group.storageFull().isPresent();
-        var withoutRoom = new ArrayList<String>();
-        var withRoom = new ArrayList<String>();
-        if (self) {
-            withoutRoom.add(group.status().nodeId());
-        }
-        followers.forEach((id, note) -> (note.storageFull() ? withoutRoom : withRoom).add(id));
-        int majority = members / 2 + 1;
-        if (members - withoutRoom.size() < majority) {
-            refuse("the disks of " + String.join(", ", withoutRoom) + " are full, and a record needs room on "
-                    + majority
-                    + " of " + members
-                    + " nodes; free or add room there, or trim or remove logs, which frees whole segments within about ten"
-                    + " seconds. Reads continue, and appends resume as soon as there is room");
-            return;
-        }
-        refuse("");
-        if (self && !withRoom.isEmpty()) {
-            LOG.info("this node's disk is full; transferring leadership to one of {}, which have room", withRoom);
-            group.transferLeadership(TRANSFER_TIMEOUT, withRoom::contains);
-        }
+        VoterDisks disks = VoterDisks.of(nodeId, group.storageFull().isPresent(), group.members(), followers);
+        refuse(
+                disks.majorityHasSpace()
+                        ? ""
+                        : "the disks of " + String.join(", ", disks.full()) + " are full, and a record needs room on "
+                                + disks.majority()
+                                + " of " + disks.voters()
+                                + " nodes; free or add room there, or trim or remove logs, which frees whole segments within about ten"
+                                + " seconds. Reads continue, and appends resume as soon as there is room");
     }
 
     private void refuse(String why) {

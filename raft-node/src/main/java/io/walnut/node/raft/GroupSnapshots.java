@@ -4,6 +4,7 @@ import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
+import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.WalCorruptException;
@@ -24,18 +25,23 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     private final RaftServer.Division division;
     private final WalnutStateMachine stateMachine;
+    private final GroupStorage storage;
     private final FreeSpaceMonitor room;
     private final SnapshotStore store;
 
     /** Index up to which {@link #makeRoom} last purged the log, or -1. */
     private volatile long madeRoomUpTo = -1;
 
-    GroupSnapshots(RaftServer.Division division, WalnutStateMachine stateMachine, FreeSpaceMonitor room) {
-
+    GroupSnapshots(
+            RaftServer.Division division,
+            WalnutStateMachine stateMachine,
+            GroupStorage storage,
+            FreeSpaceMonitor room) {
         this.division = division;
         this.stateMachine = stateMachine;
+        this.storage = storage;
         this.room = room;
-        this.store = stateMachine.getStateMachineStorage();
+        this.store = storage.snapshots();
     }
 
     /** {@link RaftGroupNode#takeSnapshot}. */
@@ -52,11 +58,11 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
         held().release(id);
         requireIndex(); // the check of gaps cannot end without it
         awaitCheckOfGaps();
-        long findings = stateMachine.damage().findings();
+        long findings = storage.damage().findings();
         requireWhole(findings);
         takeSnapshot();
         try {
-            HeldSnapshots.Held held = held().hold(id, store, stateMachine.wal());
+            HeldSnapshots.Held held = held().hold(id, store, storage.wal());
             requireWhole(findings);
             return held;
         } catch (WalCorruptException | NoSuchFileException e) {
@@ -69,7 +75,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     /** After a start or an installation, the member needs a moment to find out whether it lacks entries. */
     private void awaitCheckOfGaps() throws IOException, InterruptedException {
         long begin = System.nanoTime();
-        while (stateMachine.damage().uncheckedLogs().get() > 0) {
+        while (storage.damage().uncheckedLogs().get() > 0) {
             if (System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(20)) {
                 throw new IOException("it is still checking its log; try again later");
             }
@@ -80,7 +86,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     /** Entries that a repair could not get are gaps with good checksums, which a backup would take for cleaned ones. */
     private void requireWhole(long findingsBefore) throws WalCorruptException {
         requireIndex();
-        Damage damage = stateMachine.damage();
+        Damage damage = storage.damage();
         if (damage.uncheckedLogs().get() > 0 || damage.places() > 0 || damage.findings() != findingsBefore) {
             throw new WalCorruptException(
                     "its log lacks entries; ask another node, or wait for the repair. If 'walnut cluster damage'"
@@ -89,7 +95,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     }
 
     private void requireIndex() throws WalCorruptException {
-        if (!stateMachine.keeper.lostIndexFiles().isEmpty()) {
+        if (!storage.maintenance().lostIndexFiles().isEmpty()) {
             throw new WalCorruptException("it has lost an index file; ask another node, or wait for the repair");
         }
     }
@@ -128,10 +134,10 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     @Override
     public void makeRoom() throws IOException {
         LOG.info("node={} takes a snapshot to free space", division.getId());
-        stateMachine.keepLatestSnapshot();
+        store.keepLatest();
         // Entries from the first needed one on stay on the disk anyway, and may spare a member a snapshot.
-        long index = Math.min(take(), stateMachine.neededLsn());
-        stateMachine.keepLatestSnapshot();
+        long index = Math.min(take(), storage.neededLsn());
+        store.keepLatest();
         if (division.getRaftLog() instanceof WalRaftLog log) {
             log.purgeAllBefore(index);
         }
@@ -157,7 +163,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     @Override
     public long neededLsn() {
-        return stateMachine.neededLsn();
+        return storage.neededLsn();
     }
 
     @Override
@@ -167,6 +173,6 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
 
     @Override
     public boolean hasMuchToFree() {
-        return stateMachine.hasMuchToFree();
+        return storage.hasMuchToFree();
     }
 }

@@ -1,15 +1,25 @@
 package io.walnut.node.raft;
 
 import com.google.common.base.Throwables;
-import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.health.AccessFilePoll;
+import io.walnut.node.raft.health.AlarmWatch;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
+import io.walnut.node.raft.health.HealthMonitor;
+import io.walnut.node.raft.health.Leadership;
+import io.walnut.node.raft.health.LeadershipPolicy;
+import io.walnut.node.raft.health.MemberHealth;
 import io.walnut.node.raft.health.MemberWatch;
+import io.walnut.node.raft.health.SyncTimes;
+import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
+import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
 import io.walnut.node.raft.state.AppliedSignal;
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.OtherClusters;
@@ -18,12 +28,12 @@ import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.VoteGuard;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
-import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -33,7 +43,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
@@ -41,113 +50,100 @@ import org.apache.ratis.server.impl.ElectionPause;
 import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.storage.RaftStorage;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts a member: checks its directory, starts Ratis with our log, and the timers. */
+/**
+ * Assembles and starts a member, in this order:
+ *
+ * <ol>
+ *   <li>{@link #start} checks the version of Ratis and the directory.
+ *   <li>The constructor creates the parts that Ratis is built from, each after the parts that it uses.
+ *   <li>{@link #startRatis} starts the server. Ratis calls {@link GroupStorage#open}, which recovers the log and ends with
+ *       {@link #checkAcknowledgedEntries}. Then Ratis opens the peer port.
+ *   <li>{@link #startOnRatis} creates the parts that need a running division, and starts the background work.
+ * </ol>
+ *
+ * <p>One cycle is unavoidable. Ratis takes the interceptors of the peer port before it creates the division, and some of them need
+ * the division. {@link Membership} and {@link #isLeader} therefore get it later, but before the port opens.
+ */
 final class GroupStart {
     private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
 
     private static final Duration SECOND = Duration.ofSeconds(1);
-    private static final Duration WHEN_IDLE = Duration.ofMillis(250);
+    private static final Duration IDLE_INTERVAL = Duration.ofMillis(250);
 
-    private GroupStart() {}
+    final RaftOptions options;
+    final ReplicatedState state;
+    final AppliedSignal applied = new AppliedSignal();
+    final Watchdog watchdog;
+    final ScheduledThreadPoolExecutor timer;
+    final Membership members;
+    final GroupStorage storage;
+    final WalnutStateMachine stateMachine;
+    final FreeSpaceMonitor freeSpace;
+    final MemberHealth health;
 
-    /** {@link RaftGroupNode#start(RaftOptions, Consumer)}. */
+    private final RaftGroupId groupId;
+    private final LostEntryDetector lostEntries;
+    private final EmptyVoters emptyVoters = new EmptyVoters();
+    private volatile RaftServer.@Nullable Division created;
+
+    /** See {@link RaftGroupNode#start(RaftOptions, Consumer)} for the contract. */
     static RaftGroupNode start(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure)
             throws IOException {
         RaftLogSeam.check();
         LeaderSeam.check();
         GroupDirectories.check(options);
-        Path directory = options.directory().resolve(options.groupId().toString());
-        RaftMeta.prepare(directory, options.groupId(), options.nodeId());
-        AppliedSignal applied = new AppliedSignal();
-        AlarmWatch alarms = new AlarmWatch(options.nodeId(), options.walObserver());
-        Watchdog watchdog = new Watchdog(options.nodeId(), onFailure);
-        WalnutStateMachine stateMachine = new WalnutStateMachine(
-                state, directory, options.wal().withObserver(alarms.syncs), applied, watchdog::fail);
-        EmptyVoters votes = new EmptyVoters();
-        Membership members = new Membership(
-                options.nodeId(),
-                options.peers(),
-                options.seeds(),
-                directory,
-                stateMachine.promises(),
-                votes,
-                watchdog::fail);
-        stateMachine.checkDirectoryWith(members);
-        FreeSpaceMonitor room = new FreeSpaceMonitor(
-                options.nodeId(),
+        RaftMeta.prepare(options.groupDirectory(), options.groupId(), options.nodeId());
+        return new GroupStart(options, state, onFailure).run();
+    }
+
+    private GroupStart(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure) throws IOException {
+        String nodeId = options.nodeId();
+        Path directory = options.groupDirectory();
+        this.options = options;
+        this.state = state;
+        this.groupId = RaftGroupId.valueOf(options.groupId());
+        this.watchdog = new Watchdog(nodeId, onFailure);
+        this.timer = new ScheduledThreadPoolExecutor(
+                1, Thread.ofPlatform().daemon().name(nodeId + "-raft-timer").factory());
+
+        this.lostEntries = new LostEntryDetector(directory);
+        this.members = new Membership(
+                nodeId, options.peers(), options.seeds(), directory, lostEntries, emptyVoters, watchdog::fail);
+
+        SyncTimes syncs = new SyncTimes(options.walObserver(), System::nanoTime);
+        this.storage = new GroupStorage(
+                state, directory, options.wal().withObserver(syncs), applied, this::checkAcknowledgedEntries);
+        lostEntries.abstainWhile(storage.maintenance()::whyAbstain);
+        lostEntries.standOnlyIf(storage.maintenance()::mayLead);
+        this.stateMachine = new WalnutStateMachine(state, storage, applied, timer, watchdog::fail);
+
+        this.freeSpace = new FreeSpaceMonitor(
+                nodeId,
                 Files.createDirectories(options.directory()),
                 options.wal().segmentBytes(),
                 System::nanoTime);
-        RaftGroupId groupId = RaftGroupId.valueOf(options.groupId());
+        this.health = new MemberHealth(
+                nodeId, freeSpace, syncs, storage.maintenance(), lostEntries::problem, options.guard());
+    }
+
+    private RaftGroupNode run() throws IOException {
         RaftServer server = RaftServer.newBuilder()
                 .setServerId(RaftPeerId.valueOf(options.nodeId()))
                 .setGroup(members.firstMembers(groupId))
                 .setProperties(RaftKeys.of(options))
-                .setParameters(transport(options, stateMachine, alarms, votes, room, members)
-                        .parameters())
+                .setParameters(transport().parameters())
                 .setStateMachine(stateMachine)
                 .setOption(RaftStorage.StartupOption.RECOVER)
                 .build();
-        ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(
-                1,
-                Thread.ofPlatform()
-                        .daemon()
-                        .name(options.nodeId() + "-raft-timer")
-                        .factory());
         try {
-            RaftServer.Division division = server.getDivision(groupId);
-            stateMachine.onChange(new CommitMarks(division, timer)::applied);
-            members.attach(division, options.guard());
-            server.start();
-            if (!(division.getRaftLog() instanceof WalRaftLog) && !WalnutStateMachine.usesStockLog()) {
-                throw new IllegalStateException("the division runs on "
-                        + division.getRaftLog().getClass().getName() + ", not on our log");
-            }
-            RaftGroupNode node = new RaftGroupNode(
-                    options, server, division, stateMachine, applied, timer, alarms, watchdog, room, members);
-            members.started(
-                    () -> node.missingEntries().or(node::storageFull).or(node::slowDisk),
-                    node::damagedPlaces,
-                    node::transferLeadership);
-            if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
-                repeat(timer, Duration.ZERO, () -> SECOND, new PeriodicTask("check the membership", members::look));
-            }
-
-            stateMachine.keeper.start(new MemberStore(
-                    division,
-                    state,
-                    stateMachine.getStateMachineStorage(),
-                    stateMachine.terms,
-                    directory,
-                    options.wal().segmentBytes(),
-                    members::historyInLog));
-            every(timer, SECOND, "check whether a snapshot is due", () -> {
-                node.snapshots().sweep();
-                node.snapshotTimer().check();
-            });
-            every(timer, SECOND, "check that the member is alive", node::checkAlive);
-            every(
-                    timer,
-                    AccessFilePoll.EVERY,
-                    "compare the access files",
-                    () -> AccessFilePoll.ask(division, options.guard()));
-            every(timer, SECOND, "measure the WAL", stateMachine::measureWal);
-
-            lessOftenWhenIdle(
-                    timer, FreeSpaceMonitor.LOOK_EVERY, node.watch(), "check the free disk space", room::look);
-            lessOftenWhenIdle(timer, MemberWatch.LOOK_EVERY, node.watch(), "check the members and alarms", () -> {
-                node.watch().look();
-                alarms.look(node);
-            });
-
-            every(timer, SECOND, "stand for election again", () -> standAgainAfterVoteFailure(division));
-            return node;
+            return startOnRatis(server, startRatis(server));
         } catch (IOException | RuntimeException | Error e) {
             watchdog.disarm();
-            stateMachine.keeper.stop();
+            storage.maintenance().stop();
             timer.shutdownNow();
             closeAfterFailure(server, e);
             Throwables.throwIfInstanceOf(e, Error.class);
@@ -155,25 +151,20 @@ final class GroupStart {
         }
     }
 
-    private static WalnutRpc.Setup transport(
-            RaftOptions options,
-            WalnutStateMachine stateMachine,
-            AlarmWatch alarms,
-            EmptyVoters votes,
-            FreeSpaceMonitor room,
-            Membership members) {
+    // ---- starting Ratis
+
+    private WalnutRpc.Setup transport() {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
-        interceptors.add(new OtherClusters(options.nodeId(), RaftGroupId.valueOf(options.groupId())));
+        interceptors.add(new OtherClusters(options.nodeId(), groupId));
         interceptors.addAll(members.interceptors(options.guard()));
         interceptors.add(AccessFilePoll.answers(options.guard()));
-        interceptors.add(new UnfinishedTransfers(stateMachine.snapshotsInTransfer()));
-        SnapshotReceiver receiver = stateMachine.getStateMachineStorage().receiver();
+        interceptors.add(new UnfinishedTransfers(storage.snapshots().getTmpDir().toPath()));
+        SnapshotReceiver receiver = storage.snapshots().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
-        interceptors.addAll(stateMachine.keeper.peerCalls());
-        interceptors.add(new VoteGuard(stateMachine.promises(), GroupKind.of(options.groupId())));
-        interceptors.add(FollowerFields.from(() -> new FollowerFields(
-                room.problem().isPresent(), LogIndex.VERSION, alarms.heapLimitBytes(), alarms.vitals())));
-        interceptors.add(alarms.receiver());
+        interceptors.addAll(storage.maintenance().peerCalls());
+        interceptors.add(new VoteGuard(lostEntries, GroupKind.of(options.groupId())));
+        interceptors.add(FollowerFields.from(health::followerFields));
+        interceptors.add(AlarmWatch.receiver(health, this::isLeader));
         int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();
         return new WalnutRpc.Setup(
                 options.bindHost().isEmpty()
@@ -181,38 +172,102 @@ final class GroupStart {
                         : new InetSocketAddress(options.bindHost(), port),
                 options.guard(),
                 interceptors,
-                // Ratis would close a removed member. It keeps running, says why it is not ready, and can be added
-                // again.
-                vote -> votes.apply(vote).toBuilder().clearShouldShutdown().build(),
+                // Ratis would close a removed member. Ours keeps running, so that it can be added again.
+                vote -> emptyVoters.apply(vote).toBuilder()
+                        .clearShouldShutdown()
+                        .build(),
                 members.roster(),
                 options.snapshots().sendRate());
     }
 
-    private static void every(ScheduledThreadPoolExecutor timer, Duration period, String action, Runnable task) {
-        repeat(timer, period, () -> period, new PeriodicTask(action, task));
+    private boolean isLeader(String peerId) {
+        RaftServer.Division division = created;
+        return division != null && peerId.equals(TermAndRole.leaderId(division.getInfo()));
     }
 
-    private static void lessOftenWhenIdle(
-            ScheduledThreadPoolExecutor timer, Duration period, MemberWatch watch, String action, Runnable task) {
-        repeat(timer, period, () -> watch.isIdle() ? WHEN_IDLE : period, new PeriodicTask(action, task));
+    private RaftServer.Division startRatis(RaftServer server) throws IOException {
+        RaftServer.Division division = server.getDivision(groupId);
+        created = division;
+        members.attach(division, options.guard());
+        server.start();
+        if (!(division.getRaftLog() instanceof WalRaftLog) && !GroupStorage.usesStockLog()) {
+            throw new IllegalStateException(
+                    "the division runs on " + division.getRaftLog().getClass().getName() + ", not on our log");
+        }
+        return division;
     }
 
-    /**
-     * Gives the task a thread of its own, because a disk that hangs can hold it for any time. A scheduled task would also wake two or
-     * three threads for each run, which is much of what an idle node does.
-     */
-    private static void repeat(
-            ScheduledThreadPoolExecutor timer, Duration first, Supplier<Duration> pause, PeriodicTask task) {
-        timer.setCorePoolSize(timer.getCorePoolSize() + 1);
-        timer.execute(() -> {
-            try {
-                for (Thread.sleep(first); !timer.isShutdown(); Thread.sleep(pause.get())) {
-                    task.run();
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt(); // the member is being closed
-            }
+    /** Compares the recovered log with what this member has acknowledged, before the member takes part in the group. */
+    private void checkAcknowledgedEntries(RaftServer.Division division) throws IOException {
+        WalRaftLog log = (WalRaftLog) division.getRaftLog();
+        boolean alone = members.checkDirectory();
+        lostEntries.open(log.promisedEntries(), alone, allowed -> ElectionPause.set(division, allowed));
+        log.promisedEntries().keptBy(lostEntries);
+    }
+
+    // ---- when Ratis runs
+
+    private RaftGroupNode startOnRatis(RaftServer server, RaftServer.Division division) {
+        Leadership leadership = new Leadership(server, division);
+        MemberWatch watch = new MemberWatch(options.nodeId(), options.electionTimeout(), health.disk());
+        IndexThread index = state instanceof LogsState logs
+                ? new IndexThread(options.nodeId(), logs, storage.snapshots(), freeSpace::freeBytes)
+                : null;
+        RaftGroupNode node = new RaftGroupNode(this, server, division, leadership, watch, index);
+        SnapshotTimer snapshotTimer = new SnapshotTimer(
+                options.nodeId(),
+                options.snapshots().everyBytes(),
+                options.snapshots().every(),
+                node.snapshots(),
+                System::nanoTime);
+        HealthMonitor monitor = new HealthMonitor(
+                division,
+                node::status,
+                members,
+                health,
+                watch,
+                new LeadershipPolicy(leadership),
+                new AlarmWatch(division, health, node::hasFutureTime));
+
+        members.started(
+                () -> health.missingEntries().or(health::storageFull).or(health::slowDisk),
+                storage.maintenance()::damagedPlaces,
+                leadership::transfer);
+        if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
+            new PeriodicTask("check the membership", members::look)
+                    .scheduleInOwnThread(timer, Duration.ZERO, () -> SECOND);
+        }
+        storage.startMaintenance(division, members::historyInLog);
+        every(SECOND, "check whether a snapshot is due", () -> {
+            node.snapshots().sweep();
+            snapshotTimer.check();
         });
+        every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
+        every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.guard()));
+        every(SECOND, "measure the WAL", storage::measureWal);
+        lessOftenWhenIdle(FreeSpaceMonitor.POLL_INTERVAL, watch, "check the free disk space", freeSpace::poll);
+        lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "check the members and alarms", monitor::poll);
+        every(SECOND, "stand for election again", () -> standAgainAfterVoteFailure(division));
+        if (index != null) {
+            index.start();
+        }
+        return node;
+    }
+
+    private void every(Duration interval, String action, Runnable task) {
+        new PeriodicTask(action, task).scheduleInOwnThread(timer, interval, () -> interval);
+    }
+
+    private void lessOftenWhenIdle(Duration interval, MemberWatch watch, String action, Runnable task) {
+        new PeriodicTask(action, task)
+                .scheduleInOwnThread(timer, interval, () -> watch.isIdle() ? IDLE_INTERVAL : interval);
+    }
+
+    private void checkAlive(RaftServer server, RaftServer.Division division) {
+        if (!division.getInfo().isAlive() || server.getLifeCycleState().isClosingOrClosed()) {
+            watchdog.fail(new IllegalStateException(
+                    "Ratis has closed the group: " + division.getInfo().getLifeCycleState()));
+        }
     }
 
     /** Ratis ends an election in which it cannot store its own vote, and begins no other. */
@@ -225,6 +280,8 @@ final class GroupStart {
             LOG.warn("node={} cannot stand for election again", division.getId(), e);
         }
     }
+
+    // ---- a failed start
 
     private static IOException rootCause(Throwable e) {
         for (Throwable cause = e; cause != null; cause = cause.getCause()) {
@@ -239,7 +296,7 @@ final class GroupStart {
         try {
             server.close();
         } catch (IOException | RuntimeException e) {
-            LOG.debug("close after a failed start", e);
+            LOG.debug("cannot close the server after a failed start", e);
             failure.addSuppressed(e);
         }
     }

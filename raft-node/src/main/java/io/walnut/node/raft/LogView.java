@@ -18,11 +18,11 @@ import java.util.function.Consumer;
  */
 public final class LogView {
     private final LogsState state;
-    private final WalnutStateMachine stateMachine;
+    private final GroupStorage storage;
 
-    LogView(LogsState state, WalnutStateMachine stateMachine) {
+    LogView(LogsState state, GroupStorage storage) {
         this.state = state;
-        this.stateMachine = stateMachine;
+        this.storage = storage;
     }
 
     /** Returns the log with that name, if there is one. */
@@ -55,19 +55,19 @@ public final class LogView {
         return state.needsIndexFiles();
     }
 
-    /** Returns what keeps the index files, if there can be any. */
+    /** Returns the maintenance of the index files. Empty until the state has a version with index files. */
     public Optional<IndexMaintenance> indexFiles() {
         return state.maintenance();
     }
 
     /** Returns a reader of the records of logs. */
     public PageReader pages() {
-        return new PageReader(state::index, stateMachine::readCommand);
+        return new PageReader(state::index, lsn -> storage.readCommand(lsn, null));
     }
 
     /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
     public PageReader pages(Consumer<Runnable> release) {
-        return new PageReader(state::index, lsn -> stateMachine.readCommand(lsn, release));
+        return new PageReader(state::index, lsn -> storage.readCommand(lsn, release));
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */

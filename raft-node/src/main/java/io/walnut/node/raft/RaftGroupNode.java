@@ -2,7 +2,8 @@ package io.walnut.node.raft;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.raft.clock.ClusterClock;
-import io.walnut.node.raft.health.FreeSpaceMonitor;
+import io.walnut.node.raft.health.Leadership;
+import io.walnut.node.raft.health.MemberHealth;
 import io.walnut.node.raft.health.MemberWatch;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.health.TermAndRole;
@@ -11,12 +12,11 @@ import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.repair.StorageMaintenance;
-import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.vote.GroupKind;
@@ -60,54 +60,44 @@ public final class RaftGroupNode implements AutoCloseable {
     private final GroupSnapshots snapshots;
     private final AppliedSignal applied;
     private final WalnutStateMachine stateMachine;
-    private final SnapshotTimer snapshotTimer;
+    private final GroupStorage storage;
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
-    private final FreeSpaceMonitor room;
     private final Membership membership;
     private final MemberWatch watch;
-    private final AlarmWatch alarms;
+    private final MemberHealth health;
     private final ClusterClock clock;
+
+    // Both are null if a test has put another state behind the group.
+    private final @Nullable LogView logs;
+    private final @Nullable IndexThread indexThread;
 
     private final AtomicBoolean closed = new AtomicBoolean();
 
-    /** Null if a test has put another state behind the group. */
-    private volatile @Nullable LogView logs;
-
-    private volatile @Nullable IndexThread indexThread;
-
     RaftGroupNode(
-            RaftOptions options,
+            GroupStart parts,
             RaftServer server,
             RaftServer.Division division,
-            WalnutStateMachine stateMachine,
-            AppliedSignal applied,
-            ScheduledExecutorService timer,
-            AlarmWatch alarms,
-            Watchdog watchdog,
-            FreeSpaceMonitor room,
-            Membership membership) {
-        this.options = options;
+            Leadership leadership,
+            MemberWatch watch,
+            @Nullable IndexThread indexThread) {
+        this.options = parts.options;
+        this.stateMachine = parts.stateMachine;
+        this.storage = parts.storage;
+        this.applied = parts.applied;
+        this.timer = parts.timer;
+        this.watchdog = parts.watchdog;
+        this.health = parts.health;
+        this.membership = parts.members;
         this.server = server;
         this.division = division;
-        this.stateMachine = stateMachine;
-        this.applied = applied;
-        this.timer = timer;
-        this.alarms = alarms;
-        this.watchdog = watchdog;
-        this.room = room;
-        this.membership = membership;
+        this.leadership = leadership;
+        this.watch = watch;
+        this.indexThread = indexThread;
+        this.logs = parts.state instanceof LogsState state ? new LogView(state, storage) : null;
         this.requests = new GroupRequests(options, division, applied, () -> watchdog.hasFailed() || closed.get());
         this.clock = new ClusterClock(new ClockSource(), InstantSource.system(), System::nanoTime);
-        this.leadership = new Leadership(server, division);
-        this.snapshots = new GroupSnapshots(division, stateMachine, room);
-        this.watch = new MemberWatch(options.nodeId(), options.electionTimeout(), this::status, leadership::handOver);
-        this.snapshotTimer = new SnapshotTimer(
-                options.nodeId(),
-                options.snapshots().everyBytes(),
-                options.snapshots().every(),
-                snapshots,
-                System::nanoTime);
+        this.snapshots = new GroupSnapshots(division, stateMachine, storage, parts.freeSpace);
     }
 
     /**
@@ -119,28 +109,15 @@ public final class RaftGroupNode implements AutoCloseable {
      * @throws IOException if the log cannot be recovered, the directory is in use or the port is taken
      */
     public static RaftGroupNode start(RaftOptions options, Consumer<Throwable> onFailure) throws IOException {
-        LogsState logs = new LogsState(
-                options.directory().resolve(options.groupId().toString()),
-                options.snapshots().heapBatches());
-        RaftGroupNode node;
+        LogsState logs =
+                new LogsState(options.groupDirectory(), options.snapshots().heapBatches());
         try {
-            node = start(options, logs, onFailure);
+            return GroupStart.start(options, logs, onFailure);
         } catch (IOException | RuntimeException | Error e) {
             try (logs) {
                 throw e;
             }
         }
-        node.logs = new LogView(logs, node.stateMachine);
-        var index = new IndexThread(
-                options.nodeId(), logs, node.stateMachine.getStateMachineStorage(), node::freeDiskBytes);
-        node.indexThread = index;
-        index.start();
-        return node;
-    }
-
-    static RaftGroupNode start(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure)
-            throws IOException {
-        return GroupStart.start(options, state, onFailure);
     }
 
     // ---- commands and reads
@@ -231,7 +208,7 @@ public final class RaftGroupNode implements AutoCloseable {
      * @throws IOException if the entry is trimmed, cannot be read or holds no command
      */
     ByteBuffer readCommand(long lsn) throws IOException {
-        return stateMachine.readCommand(lsn);
+        return storage.readCommand(lsn, null);
     }
 
     // ---- state
@@ -301,11 +278,11 @@ public final class RaftGroupNode implements AutoCloseable {
 
     /** Why there is no space for further records on this member's disk, and what to do; empty if there is. */
     public Optional<String> storageFull() {
-        return room.problem();
+        return health.storageFull();
     }
 
-    public AlarmWatch alarms() {
-        return alarms;
+    public MemberHealth alarms() {
+        return health;
     }
 
     /** See {@link FollowerFields#heardBy}. Empty unless this member leads. */
@@ -315,22 +292,22 @@ public final class RaftGroupNode implements AutoCloseable {
 
     /** The size of the WAL about a second ago; empty right after the start. */
     public Optional<WalSize> walSize() {
-        return stateMachine.walSize();
+        return storage.walSize();
     }
 
     /** Bytes free on this member's disk. */
     public long freeDiskBytes() {
-        return room.freeBytes();
+        return health.freeDiskBytes();
     }
 
     /** What is wrong with this member's disk if it is much slower than those of the others, or hangs; otherwise empty. */
     public Optional<String> slowDisk() {
-        return room.silence().or(watch::slowDisk);
+        return health.slowDisk();
     }
 
     /** Which acknowledged entries are missing, here or at the leader, and what follows from that; empty if none are. */
     public Optional<String> missingEntries() {
-        return stateMachine.promises().problem();
+        return health.missingEntries();
     }
 
     /**
@@ -343,7 +320,7 @@ public final class RaftGroupNode implements AutoCloseable {
 
     /** Number of damaged places in the log, and of lost index files, that are not repaired yet. */
     public int damagedPlaces() {
-        return stateMachine.damage().places() + storage().lostIndexFiles().size();
+        return storage().damagedPlaces();
     }
 
     /** Number of ranges of entries that no member has, and whose loss has not been accepted. */
@@ -352,7 +329,7 @@ public final class RaftGroupNode implements AutoCloseable {
     }
 
     public StorageMaintenance storage() {
-        return stateMachine.keeper;
+        return storage.maintenance();
     }
 
     /** Index of the latest durable snapshot of this member, or -1. */
@@ -411,27 +388,6 @@ public final class RaftGroupNode implements AutoCloseable {
     /** Returns for how long the last snapshot has held up applying, if one was taken since the start. */
     public Optional<Duration> snapshotPause() {
         return stateMachine.snapshotPause();
-    }
-
-    // ---- for the timers, and for tests
-
-    void checkAlive() {
-        if (!division.getInfo().isAlive() || server.getLifeCycleState().isClosingOrClosed()) {
-            watchdog.fail(new IllegalStateException(
-                    "Ratis has closed the group: " + division.getInfo().getLifeCycleState()));
-        }
-    }
-
-    SnapshotTimer snapshotTimer() {
-        return snapshotTimer;
-    }
-
-    boolean hasSecurityWarnings() {
-        return !options.guard().warnings().isEmpty();
-    }
-
-    MemberWatch watch() {
-        return watch;
     }
 
     public RaftServer.Division division() {

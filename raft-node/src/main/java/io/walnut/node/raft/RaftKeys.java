@@ -95,7 +95,7 @@ public final class RaftKeys {
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(keys, false);
         // CommitMarks writes these entries instead, and fewer. Ratis's own updater needs them, because it misses
         // commits.
-        RaftServerConfigKeys.Log.setLogMetadataEnabled(keys, WalnutStateMachine.usesStockLog());
+        RaftServerConfigKeys.Log.setLogMetadataEnabled(keys, GroupStorage.usesStockLog());
         // A dead follower must not keep the log from being purged. It is sent a snapshot when it returns.
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(keys, true);
         // A member that was away for a short time is sent entries instead. Keeping them is free, because the WAL keeps

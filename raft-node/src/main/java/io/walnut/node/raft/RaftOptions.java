@@ -147,6 +147,11 @@ public record RaftOptions(
                 Seeds.NONE);
     }
 
+    /** Returns the directory of this member's group. */
+    public Path groupDirectory() {
+        return directory.resolve(groupId.toString());
+    }
+
     /** Returns this member's entry in {@link #peers}. */
     public Peer self() {
         return peers.stream()

@@ -4,7 +4,9 @@ import com.google.common.util.concurrent.RateLimiter;
 import java.time.Duration;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,6 +30,24 @@ public final class PeriodicTask implements Runnable {
     /** Runs this task after a delay, and then with a fixed pause between runs, until the executor is shut down. */
     public void schedule(ScheduledExecutorService executor, Duration delay, Duration pause) {
         Future<?> _ = executor.scheduleWithFixedDelay(this, delay.toNanos(), pause.toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    /**
+     * Like {@link #schedule}, but adds a thread to the executor and occupies it, and asks for the pause after each run. Use this for a
+     * task that a hanging disk can block, or that runs many times a second: scheduling wakes two or three threads for each run, which
+     * would be much of the work of an idle node. The task ends with {@code shutdownNow}.
+     */
+    public void scheduleInOwnThread(ScheduledThreadPoolExecutor executor, Duration delay, Supplier<Duration> pause) {
+        executor.setCorePoolSize(executor.getCorePoolSize() + 1);
+        executor.execute(() -> {
+            try {
+                for (Thread.sleep(delay); !executor.isShutdown(); Thread.sleep(pause.get())) {
+                    run();
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt(); // the executor is being shut down
+            }
+        });
     }
 
     @Override

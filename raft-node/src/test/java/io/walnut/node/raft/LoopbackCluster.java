@@ -77,7 +77,7 @@ public final class LoopbackCluster implements AutoCloseable {
                 .withElectionTimeout(peers.size() == 1 ? HASTY : STEADY)
                 .withMaxEntryBytes(1 << 20)
                 .withSegmentBytes(4 << 20));
-        RaftGroupNode node = RaftGroupNode.start(options, state, failure -> failures.put(id, failure));
+        RaftGroupNode node = GroupStart.start(options, state, failure -> failures.put(id, failure));
         states.put(id, state);
         running.put(id, node);
         return node;

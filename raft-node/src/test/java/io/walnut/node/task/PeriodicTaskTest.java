@@ -8,6 +8,8 @@ import ch.qos.logback.core.read.ListAppender;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
@@ -37,5 +39,27 @@ class PeriodicTaskTest {
             assertThat(event.getFormattedMessage()).isEqualTo("cannot count; trying again");
             assertThat(event.getThrowableProxy().getMessage()).isEqualTo("first");
         });
+    }
+
+    @Test
+    void aBlockedTaskInItsOwnThreadDoesNotHoldUpOthersAndEndsWithTheExecutor() throws InterruptedException {
+        var executor = new ScheduledThreadPoolExecutor(1);
+        CountDownLatch blocked = new CountDownLatch(1);
+        Semaphore disk = new Semaphore(0);
+        CountDownLatch runs = new CountDownLatch(3);
+        try {
+            new PeriodicTask("wait for the disk", () -> {
+                        blocked.countDown();
+                        disk.acquireUninterruptibly();
+                    })
+                    .scheduleInOwnThread(executor, Duration.ZERO, () -> Duration.ofDays(1));
+            assertThat(blocked.await(60, TimeUnit.SECONDS)).isTrue();
+            new PeriodicTask("count", runs::countDown).schedule(executor, Duration.ZERO, Duration.ofMillis(1));
+            assertThat(runs.await(60, TimeUnit.SECONDS)).isTrue();
+        } finally {
+            disk.release();
+            executor.shutdownNow();
+        }
+        assertThat(executor.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
     }
 }

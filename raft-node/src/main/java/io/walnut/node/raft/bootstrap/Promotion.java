@@ -70,7 +70,7 @@ public final class Promotion {
                 () -> snapshot(work, to),
                 () -> VoteStore.reassign(work, to.groupId(), to.nodeId()),
                 announce,
-                () -> rename(work, to.directory().resolve(to.groupId().toString()), to.directory()));
+                () -> rename(work, to.groupDirectory(), to.directory()));
     }
 
     private static void rename(Path from, Path to, Path parent) throws IOException {

@@ -34,7 +34,7 @@ public final class RestoredMember implements AutoCloseable {
 
     public RestoredMember(RaftOptions member) throws IOException {
         this.member = member;
-        this.group = member.directory().resolve(member.groupId().toString());
+        this.group = member.groupDirectory();
         this.state = new LogsState(group, member.snapshots().heapBatches());
         this.wal = Wal.open(group.resolve("wal"), member.wal());
     }

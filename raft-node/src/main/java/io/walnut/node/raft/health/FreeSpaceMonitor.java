@@ -15,12 +15,12 @@ import org.slf4j.LoggerFactory;
  * Checks whether the disk has room for the log's next segment. If it has not, a leader accepts no more records. The rest of the
  * current segment, and the one that is already prepared, are then reserved for elections and for trimming and removing logs.
  *
- * <p>One thread calls {@link #look}, which blocks for as long as the file system hangs. Any thread may call the other methods,
+ * <p>One thread calls {@link #poll}, which blocks for as long as the file system hangs. Any thread may call the other methods,
  * which never block.
  */
 public final class FreeSpaceMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(FreeSpaceMonitor.class);
-    public static final Duration LOOK_EVERY = Duration.ofMillis(100);
+    public static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** A file system that takes longer than this to report its free space is reported as hanging. */
     private static final Duration PATIENCE = Duration.ofSeconds(3);
@@ -32,15 +32,15 @@ public final class FreeSpaceMonitor {
     private final long neededBytes;
     private final LongSupplier nanoClock;
 
-    /** Kept, because finding it parses the list of all mounts. Owned by the thread that calls {@link #look}. */
+    /** Kept, because finding it parses the list of all mounts. Owned by the thread that calls {@link #poll}. */
     private @Nullable FileStore store;
 
     private record Look(long freeBytes, boolean full) {}
 
     private volatile Look latest = new Look(Long.MAX_VALUE, false);
 
-    /** When the current call of {@link #look} began, or {@link #IDLE} if there is none. */
-    private volatile long lookingSinceNanos = IDLE;
+    /** When the current call of {@link #poll} began, or {@link #IDLE} if there is none. */
+    private volatile long pollingSinceNanos = IDLE;
 
     /**
      * Watches the disk of a directory, and checks it for the first time.
@@ -53,7 +53,7 @@ public final class FreeSpaceMonitor {
         this.directory = directory;
         this.neededBytes = neededBytes;
         this.nanoClock = nanoClock;
-        look();
+        poll();
     }
 
     /** Says that the disk is full and what the operator can do. Empty while there is room. */
@@ -69,7 +69,7 @@ public final class FreeSpaceMonitor {
 
     /** Says that the file system hangs. Empty while it answers. */
     public Optional<String> silence() {
-        long since = lookingSinceNanos;
+        long since = pollingSinceNanos;
         long waiting = since == IDLE ? 0 : nanoClock.getAsLong() - since;
         return waiting < PATIENCE.toNanos()
                 ? Optional.empty()
@@ -84,11 +84,11 @@ public final class FreeSpaceMonitor {
                 + " Reads continue, and appends resume as soon as there is room";
     }
 
-    /** Checks the free space, and logs when the disk becomes full or has room again. To be called every {@link #LOOK_EVERY}. */
-    public void look() {
+    /** Checks the free space, and logs when the disk becomes full or has room again. To be called every {@link #POLL_INTERVAL}. */
+    public void poll() {
         Look before = latest;
         long free;
-        lookingSinceNanos = nanoClock.getAsLong();
+        pollingSinceNanos = nanoClock.getAsLong();
         try {
             FileStore found = store == null ? Files.getFileStore(directory) : store;
             store = found;
@@ -97,7 +97,7 @@ public final class FreeSpaceMonitor {
             LOG.debug("node={} cannot read the free space of {}", nodeId, directory, e);
             free = Long.MAX_VALUE;
         } finally {
-            lookingSinceNanos = IDLE;
+            pollingSinceNanos = IDLE;
         }
         Look now = new Look(free, free < neededBytes);
         latest = now;

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * the leader reports as committed. If it has not done so for longer than elections take, its applied state may be stale: it
  * receives nothing, or it receives heartbeats but cannot store the entries.
  *
- * <p>One thread calls {@link #look}; any thread may call {@link #lost}.
+ * <p>One thread calls {@link #poll}; any thread may call {@link #lost}.
  */
 public final class LeaderContact {
     /** An election takes up to two election timeouts, and sometimes a second one must follow. */
@@ -17,7 +17,7 @@ public final class LeaderContact {
 
     private final long limitNanos;
 
-    // Owned by the thread that calls look().
+    // Owned by the thread that calls poll().
     private long inTouchNanos;
     private long awaited; // the commit index when this member last kept up
 
@@ -33,7 +33,7 @@ public final class LeaderContact {
      *
      * @param committed the highest commit index that this member has heard of
      */
-    public void look(long nowNanos, boolean hasLeader, long applied, long committed) {
+    public void poll(long nowNanos, boolean hasLeader, long applied, long committed) {
         if (hasLeader && applied >= awaited) {
             inTouchNanos = nowNanos;
             awaited = committed;

@@ -28,7 +28,7 @@ public final class LeadershipLog {
      *
      * @param currentLeader the id of the leader that this member knows, or null if it knows none
      */
-    public void look(long nowNanos, long currentTerm, @Nullable String currentLeader) {
+    public void poll(long nowNanos, long currentTerm, @Nullable String currentLeader) {
         if (currentLeader == null) {
             if (!reported && nowNanos - knownNanos > patienceNanos) {
                 LOG.warn(

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reports times in which this process did not run. One thread calls {@link #look}, at least four times a second. */
+/** Reports times in which this process did not run. One thread calls {@link #poll}, at least four times a second. */
 public final class PauseDetector {
     private static final Logger LOG = LoggerFactory.getLogger(PauseDetector.class);
     private static final long SHORTEST_MS = 1_000;
@@ -16,7 +16,7 @@ public final class PauseDetector {
     private final String nodeId;
     private final List<GarbageCollectorMXBean> collectors = ManagementFactory.getGarbageCollectorMXBeans();
     private final AtomicLong totalMs = new AtomicLong();
-    private long lookedNanos;
+    private long polledNanos;
     private long collectedMs;
     private boolean begun;
 
@@ -25,8 +25,8 @@ public final class PauseDetector {
     }
 
     /** Returns whether there was a pause since the previous call. */
-    public boolean look(long nowNanos) {
-        long gapMs = TimeUnit.NANOSECONDS.toMillis(nowNanos - lookedNanos);
+    public boolean poll(long nowNanos) {
+        long gapMs = TimeUnit.NANOSECONDS.toMillis(nowNanos - polledNanos);
         long collected = 0;
         for (GarbageCollectorMXBean collector : collectors) {
             collected += collector.getCollectionTime();
@@ -44,7 +44,7 @@ public final class PauseDetector {
                             : "look for a suspended machine, swapping or a CPU limit");
         }
         begun = true;
-        lookedNanos = nowNanos;
+        polledNanos = nowNanos;
         collectedMs = collected;
         return paused;
     }

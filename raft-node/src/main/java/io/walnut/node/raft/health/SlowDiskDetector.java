@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A write that takes longer than {@link #STUCK_AFTER} is reported in any case, also by the only member of a cluster. No other
  * member could do better then, so {@link #isBehind} and {@link #hangs} stay false.
  *
- * <p>This class only compares indexes and never accesses the disk. One thread calls {@link #look}; any thread may call the other
+ * <p>This class only compares indexes and never accesses the disk. One thread calls {@link #poll}; any thread may call the other
  * methods.
  */
 public final class SlowDiskDetector {
@@ -31,15 +31,15 @@ public final class SlowDiskDetector {
     /** A write that takes this long is reported, whatever the other members do. */
     static final Duration STUCK_AFTER = Duration.ofSeconds(10);
 
-    /** The most time that counts between two calls of {@link #look}, because this process may have been suspended. */
+    /** The most time that counts between two calls of {@link #poll}, because this process may have been suspended. */
     private static final long LONGEST_STEP_NANOS = PROMPT.toNanos() * 4 / 5;
 
     private static final long NONE = -1;
 
     private final String nodeId;
 
-    // Owned by the thread that calls look().
-    private long lookedNanos;
+    // Owned by the thread that calls poll().
+    private long polledNanos;
     private long awaited = NONE; // the entry whose write is being timed
     private long waitingNanos; // for that write
     private boolean othersHaveIt;
@@ -54,7 +54,7 @@ public final class SlowDiskDetector {
 
     public SlowDiskDetector(String nodeId, long nowNanos) {
         this.nodeId = nodeId;
-        this.lookedNanos = nowNanos;
+        this.polledNanos = nowNanos;
     }
 
     /**
@@ -64,9 +64,9 @@ public final class SlowDiskDetector {
      * @param durable the index of the last entry that is on this member's disk
      * @param others the index up to which the others could commit without this member
      */
-    public void look(long nowNanos, long last, long durable, long others) {
-        long step = Math.min(nowNanos - lookedNanos, LONGEST_STEP_NANOS);
-        lookedNanos = nowNanos;
+    public void poll(long nowNanos, long last, long durable, long others) {
+        long step = Math.min(nowNanos - polledNanos, LONGEST_STEP_NANOS);
+        polledNanos = nowNanos;
         if (awaited == NONE || durable >= awaited || last < awaited) {
             ended(durable >= awaited);
             awaited = last > durable ? last : NONE;

@@ -106,6 +106,11 @@ public final class StorageMaintenance {
                         "this node has damaged entries; it does not vote until it has fetched them from another member");
     }
 
+    /** Returns the number of damaged places in the log, and of lost index files, that have not been repaired yet. */
+    public int damagedPlaces() {
+        return damage.places() + lostIndexFiles().size();
+    }
+
     /** Returns the number of ranges that no member has, and whose loss has not been accepted. */
     public int lostRanges() {
         MaintenanceLoop now = chores;

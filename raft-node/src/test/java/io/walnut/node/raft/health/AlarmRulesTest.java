@@ -122,7 +122,7 @@ class AlarmRulesTest {
     @Test
     void pausesOfASecondAddUp() {
         PauseDetector pauses = new PauseDetector("n1");
-        IntStream.of(7_000, 7_900, 9_900, 10_000, 70_000).forEach(ms -> pauses.look(ms * 1_000_000L));
+        IntStream.of(7_000, 7_900, 9_900, 10_000, 70_000).forEach(ms -> pauses.poll(ms * 1_000_000L));
         assertThat(pauses.millis()).isEqualTo(62_000);
     }
 }

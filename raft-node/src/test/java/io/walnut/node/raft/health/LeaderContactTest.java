@@ -9,32 +9,32 @@ class LeaderContactTest {
     private long now;
     private final LeaderContact contact = new LeaderContact(Duration.ofMillis(500), 0);
 
-    private void look(int millis, boolean hasLeader, long applied, long committed) {
+    private void poll(int millis, boolean hasLeader, long applied, long committed) {
         now += Duration.ofMillis(millis).toNanos();
-        contact.look(now, hasLeader, applied, committed);
+        contact.poll(now, hasLeader, applied, committed);
     }
 
     @Test
     void anElectionIsNoReasonToLeave() {
-        look(100, true, 10, 10);
-        look(2_400, false, 10, 10);
+        poll(100, true, 10, 10);
+        poll(2_400, false, 10, 10);
         assertThat(contact.lost()).isEmpty();
 
-        look(200, false, 10, 10);
+        poll(200, false, 10, 10);
         assertThat(contact.lost()).hasValue("has lost its leader");
 
-        look(100, true, 10, 10);
+        poll(100, true, 10, 10);
         assertThat(contact.lost()).isEmpty();
     }
 
     @Test
     void heartbeatsWithoutEntriesAreNoContact() {
-        look(100, true, 10, 10);
+        poll(100, true, 10, 10);
         for (int i = 0; i < 25; i++) {
-            look(100, true, 10, 11 + i);
+            poll(100, true, 10, 11 + i);
             assertThat(contact.lost()).isEmpty();
         }
-        look(1_000, true, 10, 40);
+        poll(1_000, true, 10, 40);
 
         assertThat(contact.lost())
                 .hasValueSatisfying(
@@ -44,7 +44,7 @@ class LeaderContactTest {
     @Test
     void aMemberThatIsAlwaysAFewEntriesBehindUnderLoadFollows() {
         for (int i = 0; i < 1_000; i++) {
-            look(100, true, 100L * i, 100L * i + 500);
+            poll(100, true, 100L * i, 100L * i + 500);
             assertThat(contact.lost()).isEmpty();
         }
     }

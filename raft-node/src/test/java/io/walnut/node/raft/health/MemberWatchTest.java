@@ -2,6 +2,7 @@ package io.walnut.node.raft.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.transport.MemberReading;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,13 +11,19 @@ import org.junit.jupiter.api.Test;
 
 class MemberWatchTest {
     private final List<String> asked = new ArrayList<>();
-    private final MemberWatch watch = new MemberWatch(
-            "n1",
-            Duration.ofMillis(500),
-            () -> {
-                throw new IllegalStateException("the test tells the status");
-            },
-            (follower, matchIndex) -> asked.add(follower));
+    private final SlowDiskDetector disk = new SlowDiskDetector("n1", System.nanoTime());
+    private final MemberWatch watch = new MemberWatch("n1", Duration.ofMillis(500), disk);
+    private final LeadershipPolicy policy = new LeadershipPolicy(new LeadershipPolicy.Handover() {
+        @Override
+        public void askToStand(String follower, long matchIndex) {
+            asked.add(follower);
+        }
+
+        @Override
+        public boolean startTransfer(List<String> followers) {
+            throw new AssertionError("a transfer needs the locks that a hanging disk holds");
+        }
+    });
     private long now = System.nanoTime();
 
     private static RaftStatus leader(long durable, Map<String, Long> others) {
@@ -37,34 +44,37 @@ class MemberWatchTest {
                 true);
     }
 
-    private void lookFor(Duration time, RaftStatus status) {
+    private void pollFor(Duration time, RaftStatus status) {
         for (long end = now + time.toNanos(); now < end; ) {
-            now += MemberWatch.LOOK_EVERY.toNanos();
-            watch.look(now, status);
+            now += HealthMonitor.POLL_INTERVAL.toNanos();
+            watch.poll(now, status);
+            MemberReading own = new MemberReading("n1", true, true, status.commitIndex(), null);
+            VoterDisks disks = new VoterDisks(status.matchIndexes().size() + 1, List.of(), List.of());
+            policy.poll(now, new LeadershipPolicy.Situation(status, disk.isBehind(), disks, own, List.of(own)));
         }
     }
 
     @Test
     void aLeaderWhoseDiskHangsAsksTheOthersInTurnUntilOneTakesOver() {
-        lookFor(Duration.ofMillis(4_800), leader(9, Map.of("n2", 10L, "n3", 11L, "n4", 10L, "n5", 3L)));
+        pollFor(Duration.ofMillis(4_800), leader(9, Map.of("n2", 10L, "n3", 11L, "n4", 10L, "n5", 3L)));
 
         assertThat(asked).hasSize(4).startsWith("n3").endsWith("n3").contains("n2", "n4");
         assertThat(watch.stale()).hasValue("has a disk that does not answer");
     }
 
     @Test
-    void nobodyIsAskedWhereTheOthersNeedThisMember() {
-        lookFor(Duration.ofMinutes(1), leader(9, Map.of()));
-        lookFor(Duration.ofMinutes(1), leader(9, Map.of("n2", 10L, "n3", 3L)));
+    void noFollowerIsAskedIfAMajorityNeedsThisMember() {
+        pollFor(Duration.ofMinutes(1), leader(9, Map.of()));
+        pollFor(Duration.ofMinutes(1), leader(9, Map.of("n2", 10L, "n3", 3L)));
 
         assertThat(asked).isEmpty();
         assertThat(watch.stale()).isEmpty();
-        assertThat(watch.slowDisk()).isPresent();
+        assertThat(disk.problem()).isPresent();
     }
 
     @Test
     void aLeaderThatTakesALongSnapshotIsNotStale() {
-        lookFor(
+        pollFor(
                 Duration.ofMinutes(1),
                 new RaftStatus(
                         "n1",

@@ -6,7 +6,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 class SlowDiskDetectorTest {
-    private static final Duration LOOK = MemberWatch.LOOK_EVERY;
+    private static final Duration POLL = HealthMonitor.POLL_INTERVAL;
 
     private long now;
     private long last;
@@ -14,14 +14,14 @@ class SlowDiskDetectorTest {
     private long others;
     private final SlowDiskDetector pace = new SlowDiskDetector("n1", 0);
 
-    private void look(Duration since) {
+    private void poll(Duration since) {
         now += since.toNanos();
-        pace.look(now, last, durable, others);
+        pace.poll(now, last, durable, others);
     }
 
-    private void lookFor(Duration time) {
+    private void pollFor(Duration time) {
         for (long end = now + time.toNanos(); now < end; ) {
-            look(LOOK);
+            poll(POLL);
         }
     }
 
@@ -29,20 +29,20 @@ class SlowDiskDetectorTest {
     private void write(Duration here) {
         last++;
         others = last;
-        lookFor(here);
+        pollFor(here);
         durable = last;
-        look(LOOK);
+        poll(POLL);
     }
 
     @Test
     void aWriteThatDoesNotReturnIsNoticedWhileItIsUnderWay() {
         last = 1;
         others = 1;
-        lookFor(Duration.ofSeconds(1));
+        pollFor(Duration.ofSeconds(1));
         assertThat(pace.problem()).isEmpty();
         assertThat(pace.hangs()).isFalse();
 
-        lookFor(Duration.ofSeconds(1));
+        pollFor(Duration.ofSeconds(1));
         assertThat(pace.problem()).hasValueSatisfying(why -> assertThat(why).contains("node n1 does not answer"));
         assertThat(pace.hangs()).isTrue();
     }
@@ -64,7 +64,7 @@ class SlowDiskDetectorTest {
         for (int i = 0; i < 100; i++) {
             write(Duration.ofMillis(500));
             write(Duration.ofMillis(500));
-            write(LOOK);
+            write(POLL);
             assertThat(pace.problem()).isEmpty();
         }
     }
@@ -73,10 +73,10 @@ class SlowDiskDetectorTest {
     void disksThatAreAllSlowAreNoReasonToComplain() {
         for (int i = 0; i < 100; i++) {
             last++;
-            lookFor(Duration.ofMillis(500));
+            pollFor(Duration.ofMillis(500));
             others = last;
             durable = last;
-            look(LOOK);
+            poll(POLL);
         }
 
         assertThat(pace.problem()).isEmpty();
@@ -86,16 +86,16 @@ class SlowDiskDetectorTest {
     void aWriteThatHangsWhereNoOtherMemberCouldDoBetterIsOnlyReported() {
         last = 1;
         others = -1; // the only member, or one that the others need for a majority
-        lookFor(SlowDiskDetector.STUCK_AFTER.minusSeconds(1));
+        pollFor(SlowDiskDetector.STUCK_AFTER.minusSeconds(1));
         assertThat(pace.problem()).isEmpty();
 
-        lookFor(Duration.ofSeconds(2));
+        pollFor(Duration.ofSeconds(2));
         assertThat(pace.problem()).hasValueSatisfying(why -> assertThat(why).endsWith("waiting for 10 s"));
         assertThat(pace.isBehind()).isFalse();
         assertThat(pace.hangs()).isFalse();
 
         durable = 1;
-        look(LOOK);
+        poll(POLL);
         assertThat(pace.problem()).isEmpty();
     }
 
@@ -103,13 +103,13 @@ class SlowDiskDetectorTest {
     void timeInWhichNobodyLookedDoesNotCount() {
         last = 1;
         others = 1;
-        look(LOOK);
-        look(LOOK);
-        look(Duration.ofMinutes(5)); // suspended
+        poll(POLL);
+        poll(POLL);
+        poll(Duration.ofMinutes(5)); // suspended
         assertThat(pace.problem()).isEmpty();
 
         durable = 1;
-        look(LOOK);
+        poll(POLL);
         assertThat(pace.problem()).isEmpty();
     }
 
@@ -119,13 +119,13 @@ class SlowDiskDetectorTest {
         assertThat(pace.problem()).isPresent();
         assertThat(pace.hangs()).isFalse();
 
-        lookFor(SlowDiskDetector.HEALTHY_AFTER.minusSeconds(1));
+        pollFor(SlowDiskDetector.HEALTHY_AFTER.minusSeconds(1));
         assertThat(pace.problem()).isPresent();
         write(Duration.ofMillis(500));
-        lookFor(SlowDiskDetector.HEALTHY_AFTER.minusSeconds(1));
+        pollFor(SlowDiskDetector.HEALTHY_AFTER.minusSeconds(1));
         assertThat(pace.problem()).isPresent();
 
-        lookFor(Duration.ofSeconds(2));
+        pollFor(Duration.ofSeconds(2));
         assertThat(pace.problem()).isEmpty();
         write(Duration.ofMillis(500));
         assertThat(pace.problem()).as("begins anew").isEmpty();
@@ -135,14 +135,14 @@ class SlowDiskDetectorTest {
     void aDeposedLeaderThatHangsStaysSickWhenItNoLongerKnowsWhatTheOthersHave() {
         last = 5;
         others = 5;
-        lookFor(Duration.ofSeconds(2));
+        pollFor(Duration.ofSeconds(2));
         others = -1;
-        lookFor(Duration.ofMinutes(5));
+        pollFor(Duration.ofMinutes(5));
         assertThat(pace.hangs()).isTrue();
 
         last = 4; // the new leader has cut it off
         durable = 4;
-        look(LOOK);
+        poll(POLL);
         assertThat(pace.hangs()).isFalse();
     }
 }

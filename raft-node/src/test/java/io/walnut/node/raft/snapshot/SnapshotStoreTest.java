@@ -3,11 +3,12 @@ package io.walnut.node.raft.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.raft.GroupStorage;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RecordingState;
-import io.walnut.node.raft.WalnutStateMachine;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
@@ -21,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -191,8 +193,12 @@ class SnapshotStoreTest {
 
         Member(RecordingState installed) throws IOException {
             Path directory = group.resolve("member");
-            machine = new WalnutStateMachine(installed, directory, WalOptions.defaults(), new AppliedSignal(), _ -> {});
-            snapshots = machine.getStateMachineStorage();
+            AppliedSignal applied = new AppliedSignal();
+            GroupStorage storage = new GroupStorage(installed, directory, WalOptions.defaults(), applied, _ -> {});
+            // The timer never gets a task, and so starts no thread.
+            machine = new WalnutStateMachine(
+                    installed, storage, applied, Executors.newSingleThreadScheduledExecutor(), _ -> {});
+            snapshots = storage.snapshots();
             snapshots.open();
             machine.getLifeCycle().transition(LifeCycle.State.STARTING);
             machine.getLifeCycle().transition(LifeCycle.State.RUNNING);

@@ -1,4 +1,4 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.state;
 
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
@@ -10,16 +10,15 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.LeaderSeam;
 
 /**
- * Has a leader write into its log how far that is committed, shortly after a commit. A restarted member applies up to the last
+ * Makes a leader record the commit index in its log, shortly after a commit. A restarted member applies up to the last
  * mark without waiting for a leader, and the mark proves to recovery that the entries before it were durable. Ratis would write
  * one for each commit, which doubles the syncs and messages of a single append. Thread-safe.
  *
- * <p>The first marks of a group and of a term are not delayed. A restarted member that finds none takes its group for new or just
- * promoted, and counts the votes of members with an empty disk.
+ * <p>The first marks of a group and of a term are not delayed. A restarted member that finds none assumes that its group is new or has just been promoted, and counts the votes of members with an empty disk.
  */
 final class CommitMarks {
     private static final Duration DELAY = Duration.ofMillis(100);
-    /** A mark would delay the entries in flight by a sync, so it is put off this often while there are any. */
+    /** A mark would delay the entries in flight by a sync, so it is postponed up to this many times while there are any. */
     private static final int ATTEMPTS = 10;
 
     private final RaftServer.Division division;

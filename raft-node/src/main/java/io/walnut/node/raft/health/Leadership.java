@@ -1,10 +1,11 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.health;
 
-import io.walnut.node.raft.health.TermAndRole;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.apache.ratis.client.impl.ClientProtoUtils;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
@@ -18,21 +19,23 @@ import org.apache.ratis.server.protocol.TermIndex;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Hands leadership to another member. */
-final class Leadership {
+/** Hands leadership to another member. {@link LeadershipPolicy} decides when a leader does so by itself. Thread-safe. */
+public final class Leadership implements LeadershipPolicy.Handover {
     private static final Logger LOG = LoggerFactory.getLogger(Leadership.class);
+    private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
     private final RaftServer server;
     private final RaftServer.Division division;
     private final ClientId clientId = ClientId.randomId();
+    private final AtomicBoolean transferring = new AtomicBoolean();
 
-    Leadership(RaftServer server, RaftServer.Division division) {
+    public Leadership(RaftServer server, RaftServer.Division division) {
         this.server = server;
         this.division = division;
     }
 
-    /** {@link RaftGroupNode#transferLeadership(Duration, Predicate)}. */
-    void transfer(Duration timeout, Predicate<String> eligible) {
+    /** If this member leads, transfers leadership to the eligible member with the most entries. Blocks, and only logs a failure. */
+    public void transfer(Duration timeout, Predicate<String> eligible) {
         Optional<String> target = TermAndRole.matchIndexes(division.getInfo()).entrySet().stream()
                 .filter(member -> eligible.test(member.getKey()))
                 .max(Map.Entry.comparingByValue())
@@ -57,14 +60,38 @@ final class Leadership {
         }
     }
 
+    @Override
+    public boolean startTransfer(List<String> followers) {
+        if (!transferring.compareAndSet(false, true)) {
+            return false;
+        }
+        Thread thread = Thread.ofPlatform().daemon().name("leadership-transfer").unstarted(() -> {
+            try {
+                transfer(TRANSFER_TIMEOUT, followers::contains);
+            } catch (RuntimeException e) { // the group is being closed, or its role has just changed
+                LOG.debug("{}: cannot transfer leadership", division.getId(), e);
+            } finally {
+                transferring.set(false);
+            }
+        });
+        try {
+            thread.start();
+        } catch (OutOfMemoryError e) { // the process has run out of threads, and a later attempt may succeed
+            transferring.set(false);
+            throw e;
+        }
+        return true;
+    }
+
     /**
-     * Asks a follower to stand for election at once. Unlike a transfer this needs nothing of this member, whose locks may be held
+     * Asks a follower to stand for election at once. Unlike a transfer, this takes none of this member's locks, which may be held
      * by threads that wait for its disk. The follower asks for votes in a new term, and this member ceases to lead when it learns
      * of that term, or when no other member answers it any more.
      *
      * @param matchIndex the last entry that the follower is known to have
      */
-    void handOver(String follower, long matchIndex) {
+    @Override
+    public void askToStand(String follower, long matchIndex) {
         TermIndex last = division.getRaftLog().getTermIndex(matchIndex);
         if (last == null) {
             return;

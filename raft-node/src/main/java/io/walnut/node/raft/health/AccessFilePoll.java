@@ -1,4 +1,4 @@
-package io.walnut.node.raft;
+package io.walnut.node.raft.health;
 
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -11,21 +11,21 @@ import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
-/** Asks the other members which access file they have. Those that are down, or too old to answer, are left out. */
-final class AccessFilePoll {
-    static final Duration EVERY = Duration.ofSeconds(3);
+/** Asks the other members which access file they have. Members that are down or run an older version are left out. */
+public final class AccessFilePoll {
+    public static final Duration EVERY = Duration.ofSeconds(3);
     private static final String REQUEST = "access-fingerprint";
 
     private AccessFilePoll() {}
 
-    static PeerCall.Interceptor answers(AccessControl guard) {
+    public static PeerCall.Interceptor answers(AccessControl access) {
         return PeerRequests.serve(
-                REQUEST, (_, _) -> ByteString.copyFromUtf8(guard.copies().own()));
+                REQUEST, (_, _) -> ByteString.copyFromUtf8(access.copies().own()));
     }
 
     /** Begins a round, and does not wait for it. */
-    static void ask(RaftServer.Division division, AccessControl guard) {
-        if (!guard.usesTls() || division.getInfo().getLeaderId() == null) {
+    public static void ask(RaftServer.Division division, AccessControl access) {
+        if (!access.usesTls() || division.getInfo().getLeaderId() == null) {
             return;
         }
         var members = division.getRaftConf().getCurrentPeers();
@@ -39,7 +39,7 @@ final class AccessFilePoll {
         var _ = CompletableFuture.allOf(calls)
                 .orTimeout(EVERY.toMillis(), TimeUnit.MILLISECONDS)
                 .whenCompleteAsync(
-                        (_, _) -> guard.copies().compare(Map.copyOf(answers), members.size()),
+                        (_, _) -> access.copies().compare(Map.copyOf(answers), members.size()),
                         Thread::startVirtualThread);
     }
 }

@@ -1,0 +1,260 @@
+package io.walnut.node.raft;
+
+import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.health.WalSize;
+import io.walnut.node.raft.repair.DamagedStart;
+import io.walnut.node.raft.repair.StorageMaintenance;
+import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.AppliedSignal;
+import io.walnut.node.raft.state.ReplicatedState;
+import io.walnut.node.raft.state.StateStorage;
+import io.walnut.node.raft.storage.Damage;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.TermHistory;
+import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.vote.VoteStore;
+import io.walnut.node.read.AcceptedLossException;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalOptions;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.RaftLogSeam;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.util.function.CheckedConsumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A member's files: the WAL, the snapshots and the history of terms, together with the damage found in them and the thread that
+ * repairs it. Opens them in the right order, and hands the WAL to the Raft log, which closes it. Thread-safe.
+ */
+public final class GroupStorage implements StateStorage {
+    /**
+     * A system property that keeps Ratis's own log, so that a benchmark can compare ours with it. There are no snapshots and no
+     * checks of the vote then, and the benchmark needs a directory of its own. Not for any other use.
+     */
+    private static final String STOCK_LOG_PROPERTY = "walnut.bench.stock-log";
+
+    private static final Logger LOG = LoggerFactory.getLogger(GroupStorage.class);
+
+    private final ReplicatedState state;
+    private final Path directory;
+    private final WalOptions walOptions;
+    private final AppliedSignal applied;
+    private final CheckedConsumer<RaftServer.Division, IOException> onLogInstalled;
+
+    private final SnapshotStore snapshots;
+    private final Damage damage;
+    private final TermHistory terms;
+    private final StorageMaintenance maintenance;
+
+    private volatile @Nullable Wal wal;
+    private volatile @Nullable WalSize walSize;
+    private volatile RaftServer.@Nullable Division stockLog;
+
+    /**
+     * Creates the storage without opening it.
+     *
+     * @param directory the directory of the group
+     * @param onLogInstalled the last step of {@link #open}; it may throw to refuse the start
+     */
+    public GroupStorage(
+            ReplicatedState state,
+            Path directory,
+            WalOptions walOptions,
+            AppliedSignal applied,
+            CheckedConsumer<RaftServer.Division, IOException> onLogInstalled) {
+        this.state = state;
+        this.directory = directory;
+        this.walOptions = walOptions;
+        this.applied = applied;
+        this.onLogInstalled = onLogInstalled;
+        this.snapshots = new SnapshotStore(directory);
+        this.damage = new Damage(directory.resolve("wal").toString());
+        this.terms = new TermHistory(directory);
+        this.maintenance = new StorageMaintenance(damage);
+        snapshots.onSuspect(damage::suspect);
+    }
+
+    static boolean usesStockLog() {
+        return Boolean.getBoolean(STOCK_LOG_PROPERTY);
+    }
+
+    // ---- opening
+
+    @Override
+    public void open(RaftServer server, RaftGroupId groupId, RaftStorage storage, Consumer<SnapshotPoint> onLoaded)
+            throws IOException {
+        RaftServer.Division division = server.getDivision(groupId);
+        if (usesStockLog()) {
+            LOG.warn("{}: {} is set: using Ratis's own log, for a benchmark", server.getId(), STOCK_LOG_PROPERTY);
+            stockLog = division;
+            return;
+        }
+        Path group = storage.getStorageDir().getRoot().toPath();
+        snapshots.open();
+        Wal opened = new DamagedStart(group, walOptions, snapshots)
+                .open(damage, server.getId(), division.getRaftConf().getCurrentPeers());
+        wal = opened;
+        try {
+            terms.open(opened.endLsn());
+            loadLatest().ifPresent(onLoaded);
+            if (damage.isRepairable()) {
+                VoteStore.recover(
+                        group,
+                        groupId.getUuid(),
+                        server.getId().toString(),
+                        storage.getMetadataFile(),
+                        opened.endLsn() == 0);
+            }
+            RaftLogSeam.install(
+                    server,
+                    groupId,
+                    seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
+            onLogInstalled.accept(division);
+        } catch (IOException | RuntimeException e) {
+            opened.close();
+            throw e;
+        }
+    }
+
+    /**
+     * Starts scrubbing, repairing and cleaning. Call this when Ratis runs.
+     *
+     * @param history returns the id that distinguishes this group from others with the same cluster id
+     */
+    void startMaintenance(RaftServer.Division division, Supplier<String> history) {
+        maintenance.start(
+                new MemberStore(division, state, snapshots, terms, directory, walOptions.segmentBytes(), history));
+    }
+
+    StorageMaintenance maintenance() {
+        return maintenance;
+    }
+
+    Damage damage() {
+        return damage;
+    }
+
+    Wal wal() {
+        return Objects.requireNonNull(wal, "not open");
+    }
+
+    // ---- entries
+
+    /**
+     * Reads the command of an applied entry from the log.
+     *
+     * @param release if not null, the result may be a view of a mapped segment, as with {@link Wal#borrow}
+     * @throws io.walnut.wal.WalTrimmedException if the entry was trimmed because nothing needed it any more
+     * @throws IOException if the entry cannot be read or has no command
+     */
+    ByteBuffer readCommand(long lsn, @Nullable Consumer<Runnable> release) throws IOException {
+        RaftServer.Division stock = stockLog;
+        if (stock != null) {
+            LogEntryProto entry = stock.getRaftLog().get(lsn);
+            return Objects.requireNonNull(entry)
+                    .getStateMachineLogEntry()
+                    .getLogData()
+                    .asReadOnlyByteBuffer();
+        }
+        ByteBuffer entry =
+                damage.noticing(lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
+        if (!entry.hasRemaining()) {
+            throw new AcceptedLossException(lsn);
+        }
+        return EntryBytes.command(entry).orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
+    }
+
+    @Override
+    public void recordTerm(TermIndex previous, TermIndex next) {
+        terms.applied(previous, next);
+    }
+
+    /** A failure must not prevent a snapshot, which may be needed to free space. The maintenance thread retries and reports it. */
+    @Override
+    public void storeTerms() {
+        try {
+            if (damage.isRepairable()) {
+                terms.store();
+            }
+        } catch (IOException e) {
+            LOG.debug("{}: cannot store the history of terms", directory, e);
+        }
+    }
+
+    // ---- snapshots
+
+    @Override
+    public SnapshotStore snapshots() {
+        return snapshots;
+    }
+
+    @Override
+    public boolean takesSnapshots() {
+        return !usesStockLog();
+    }
+
+    @Override
+    public void writeSnapshot(SnapshotPoint point, ReplicatedState.Capture capture) throws IOException {
+        storeTerms(); // after a restart, the entries in the snapshot are not applied again
+        snapshots.take(point.last(), point.configuration(), capture, wal());
+    }
+
+    @Override
+    public void beforeInstall() throws IOException {
+        snapshots.beforeInstall();
+    }
+
+    @Override
+    public Optional<SnapshotPoint> loadInstalled() throws IOException {
+        snapshots.awaitInstalled();
+        return loadLatest();
+    }
+
+    private Optional<SnapshotPoint> loadLatest() throws IOException {
+        return snapshots
+                .loadLatest(state)
+                .map(image -> new SnapshotPoint(TermIndex.valueOf(image.term(), image.index()), image.configuration()));
+    }
+
+    // ---- disk space
+
+    /** Called by a timer, because it takes the lock of the WAL, and a status request must be answered even while the disk hangs. */
+    void measureWal() {
+        Wal open = wal;
+        if (open != null) {
+            walSize = new WalSize(open.stats().bytesOnDisk(), unneededBytes(open));
+        }
+    }
+
+    /** Returns the result of the last {@link #measureWal}. */
+    Optional<WalSize> walSize() {
+        return Optional.ofNullable(walSize);
+    }
+
+    /** Returns the lowest LSN that the state needs. */
+    long neededLsn() {
+        return state.neededLsn();
+    }
+
+    /** Returns whether the segments that the state does not need add up to at least one full segment. */
+    boolean hasMuchToFree() {
+        Wal open = wal;
+        return open != null && unneededBytes(open) >= walOptions.segmentBytes();
+    }
+
+    private long unneededBytes(Wal open) {
+        return open.bytesBelow(Math.min(applied.index(), state.neededLsn()));
+    }
+}

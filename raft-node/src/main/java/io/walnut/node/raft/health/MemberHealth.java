@@ -1,0 +1,108 @@
+package io.walnut.node.raft.health;
+
+import io.walnut.node.raft.repair.StorageMaintenance;
+import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.raft.transport.HealthReport;
+import io.walnut.node.raft.transport.MemberReading;
+import io.walnut.node.security.AccessControl;
+import io.walnut.wal.logs.LogIndex;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * The current problems of this member, for status requests, metrics and the reports to the leader. {@link HealthMonitor} keeps them
+ * up to date. Thread-safe, and never waits for the disk.
+ */
+public final class MemberHealth {
+    private final FreeSpaceMonitor freeSpace;
+    private final SyncTimes syncs;
+    private final StorageMaintenance maintenance;
+    private final Supplier<Optional<String>> missingEntries;
+    private final AccessControl access;
+    private final SlowDiskDetector disk;
+    private final AlarmBoard alarms;
+    private final PauseDetector pauses;
+
+    private volatile long heapLimitBytes; // 0 until it has been reported
+    private volatile boolean heapNearlyFull;
+
+    public MemberHealth(
+            String nodeId,
+            FreeSpaceMonitor freeSpace,
+            SyncTimes syncs,
+            StorageMaintenance maintenance,
+            Supplier<Optional<String>> missingEntries,
+            AccessControl access) {
+        this.freeSpace = freeSpace;
+        this.syncs = syncs;
+        this.maintenance = maintenance;
+        this.missingEntries = missingEntries;
+        this.access = access;
+        this.disk = new SlowDiskDetector(nodeId, System.nanoTime());
+        this.alarms = new AlarmBoard(nodeId);
+        this.pauses = new PauseDetector(nodeId);
+    }
+
+    /** If this member's disk has no space for further records, says so and what to do. Otherwise empty. */
+    public Optional<String> storageFull() {
+        return freeSpace.problem();
+    }
+
+    public long freeDiskBytes() {
+        return freeSpace.freeBytes();
+    }
+
+    /** Describes the problem if this member's disk hangs or is much slower than those of the others. Otherwise empty. */
+    public Optional<String> slowDisk() {
+        return freeSpace.silence().or(disk::problem);
+    }
+
+    /** If acknowledged entries are missing here or at the leader, says which and what follows from that. Otherwise empty. */
+    public Optional<String> missingEntries() {
+        return missingEntries.get();
+    }
+
+    /** Returns this member's copy of the cluster's alarms. */
+    public AlarmBoard board() {
+        return alarms;
+    }
+
+    public PauseDetector pauses() {
+        return pauses;
+    }
+
+    public SlowDiskDetector disk() {
+        return disk;
+    }
+
+    /** Sets what this member reports about its heap. Reading it from the index here would block while a snapshot is loaded. */
+    public void reportHeap(long limitBytes, boolean nearlyFull) {
+        heapLimitBytes = limitBytes;
+        heapNearlyFull = nearlyFull;
+    }
+
+    /** Returns what this member adds to its answers to heartbeats. */
+    public FollowerFields followerFields() {
+        return new FollowerFields(storageFull().isPresent(), LogIndex.VERSION, heapLimitBytes, report());
+    }
+
+    HealthReport report() {
+        return new HealthReport(troubles(), syncs.micros(), syncs.areSlow(), System.currentTimeMillis(), alarms.hash());
+    }
+
+    /** Returns the {@linkplain Alarm.Kind#bit bits} of the alarms that this member can detect by itself. */
+    int troubles() {
+        return (storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
+                | (access.warnings().isEmpty() ? 0 : Alarm.Kind.SECURITY.bit())
+                | (heapNearlyFull ? Alarm.Kind.HEAP.bit() : 0)
+                | (slowDisk().isPresent() ? Alarm.Kind.SLOW_DISK.bit() : 0)
+                | (maintenance.lostRanges() > 0 ? Alarm.Kind.LOST_RECORDS.bit() : 0)
+                | (maintenance.damagedPlaces() > 0 ? Alarm.Kind.DAMAGE.bit() : 0);
+    }
+
+    /** Returns this member as {@link AlarmRules} sees a leader. */
+    MemberReading asLeader(String nodeId, long commitIndex) {
+        HealthReport own = report();
+        return new MemberReading(nodeId, true, true, commitIndex, own.heardBetween(own.clockMs(), own.clockMs()));
+    }
+}

@@ -1,0 +1,215 @@
+package io.walnut.node.raft.state;
+
+import io.walnut.node.metrics.NodeEvents;
+import io.walnut.node.raft.state.StateStorage.SnapshotPoint;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.Applier;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.StateMachineStorage;
+import org.apache.ratis.statemachine.TransactionContext;
+import org.apache.ratis.statemachine.impl.BaseStateMachine;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.apache.ratis.util.function.CheckedSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Adapts a {@link ReplicatedState} to Ratis's state machine. Applying a command does no I/O, and everything that needs the disk is
+ * passed on to a {@link StateStorage}.
+ *
+ * <p>Threads: one thread at a time applies commands, captures the state for snapshots and reloads it. Another one writes
+ * the snapshots. Ratis calls {@link #pause} from a third, with the server's lock held.
+ */
+public final class WalnutStateMachine extends BaseStateMachine implements Applier.Commands, Applier.Snapshots {
+    private static final Logger LOG = LoggerFactory.getLogger(WalnutStateMachine.class);
+
+    private final ReplicatedState state;
+    private final StateStorage storage;
+    private final AppliedSignal applied;
+    private final ScheduledExecutorService timer;
+    private final Consumer<Throwable> onLogFailed;
+
+    /** Total size of the commands applied since the last snapshot. */
+    private final AtomicLong bytesSinceSnapshot = new AtomicLong();
+
+    /** Called with the index of each applied command and configuration. Set by {@link #initialize}. */
+    private volatile LongConsumer commitMarks = _ -> {};
+
+    private volatile @Nullable Duration snapshotPause;
+
+    /** The configuration entry in force, serialized. Owned by the applying thread. */
+    private ByteBuffer configuration = ByteBuffer.allocate(0);
+
+    /** @param timer runs the delayed work of {@link CommitMarks} */
+    public WalnutStateMachine(
+            ReplicatedState state,
+            StateStorage storage,
+            AppliedSignal applied,
+            ScheduledExecutorService timer,
+            Consumer<Throwable> onLogFailed) {
+        this.state = state;
+        this.storage = storage;
+        this.applied = applied;
+        this.timer = timer;
+        this.onLogFailed = onLogFailed;
+    }
+
+    // ---- lifecycle
+
+    @Override
+    public void initialize(RaftServer server, RaftGroupId groupId, RaftStorage raftStorage) throws IOException {
+        super.initialize(server, groupId, raftStorage);
+        commitMarks = new CommitMarks(server.getDivision(groupId), timer)::applied;
+        getLifeCycle()
+                .startAndTransition(
+                        () -> storage.open(server, groupId, raftStorage, this::continueFrom), IOException.class);
+    }
+
+    /** May be called again while paused, because Ratis pauses once per installation, even if the previous one never completed. */
+    @Override
+    public void pause() {
+        try {
+            storage.beforeInstall();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot make the received snapshot durable", e);
+        }
+    }
+
+    /** Continues from an installed snapshot, in the thread that applies entries. Ratis tells the log of it in parallel. */
+    @Override
+    public void reinitialize() throws IOException {
+        storage.loadInstalled().ifPresent(this::continueFrom);
+    }
+
+    private void continueFrom(SnapshotPoint snapshot) {
+        configuration = snapshot.configuration();
+        setLastAppliedTermIndex(snapshot.last());
+        bytesSinceSnapshot.set(0);
+        applied.advance(snapshot.last().getIndex());
+    }
+
+    @Override
+    public void close() {
+        storage.storeTerms();
+        getLifeCycle().checkStateAndClose();
+    }
+
+    // ---- commands
+
+    @Override
+    public TransactionContext preAppendTransaction(TransactionContext transaction) {
+        RaftClientRequest request = transaction.getClientRequest();
+        if (request != null && request.getMessage() instanceof Submission submission) {
+            submission.markAppended();
+        }
+        return transaction;
+    }
+
+    @Override
+    public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
+        LogEntryProto entry = transaction.getLogEntry();
+        ByteString command = entry.getStateMachineLogEntry().getLogData();
+        ByteBuffer result = apply(entry.getTerm(), entry.getIndex(), command.asReadOnlyByteBuffer());
+        return CompletableFuture.completedFuture(Message.valueOf(UnsafeByteOperations.unsafeWrap(result)));
+    }
+
+    @Override
+    public ByteBuffer apply(long term, long index, ByteBuffer command) {
+        int size = command.remaining();
+        ByteBuffer result = state.apply(index, command);
+        bytesSinceSnapshot.addAndGet(size);
+        updateLastAppliedTermIndex(term, index);
+        applied.advance(index);
+        commitMarks.accept(index);
+        return result;
+    }
+
+    /** Every term begins with an entry that is not a command, so every change of term passes through here. */
+    @Override
+    public void notifyTermIndexUpdated(long term, long index) {
+        storage.recordTerm(getLastAppliedTermIndex(), TermIndex.valueOf(term, index));
+        updateLastAppliedTermIndex(term, index);
+        applied.advance(index);
+    }
+
+    @Override
+    public void notifyConfigurationChanged(long term, long index, RaftConfigurationProto change) {
+        configuration = LogEntryProto.newBuilder()
+                .setTerm(term)
+                .setIndex(index)
+                .setConfigurationEntry(change)
+                .build()
+                .toByteString()
+                .asReadOnlyByteBuffer();
+        commitMarks.accept(index);
+    }
+
+    @Override
+    public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto failedEntry) {
+        onLogFailed.accept(cause);
+    }
+
+    // ---- snapshots
+
+    @Override
+    public long takeSnapshot() throws IOException {
+        return beginSnapshot().get();
+    }
+
+    /** Only captures the state. The returned task writes the snapshot while entries are applied, and makes it durable. */
+    @Override
+    public CheckedSupplier<Long, IOException> beginSnapshot() throws IOException {
+        long begin = System.nanoTime();
+        TermIndex at = getLastAppliedTermIndex();
+        if (at.getIndex() < 0 || !storage.takesSnapshots()) {
+            return () -> RaftLog.INVALID_LOG_INDEX;
+        }
+        SnapshotPoint point = new SnapshotPoint(at, configuration);
+        long bytes = bytesSinceSnapshot.get();
+        ReplicatedState.Capture capture = state.capture();
+        snapshotPause = Duration.ofNanos(System.nanoTime() - begin);
+        return () -> {
+            try (capture) {
+                storage.writeSnapshot(point, capture);
+            }
+            bytesSinceSnapshot.updateAndGet(all -> Math.max(0, all - bytes));
+            NodeEvents.snapshotTaken(at.getIndex(), System.nanoTime() - begin);
+            LOG.info("{}: snapshot at {} took {} ms", getId(), at, (System.nanoTime() - begin) / 1_000_000);
+            return at.getIndex();
+        };
+    }
+
+    @Override
+    public StateMachineStorage getStateMachineStorage() {
+        return storage.snapshots();
+    }
+
+    /** Returns for how long the last snapshot held up applying, if one has been taken since the start. */
+    public Optional<Duration> snapshotPause() {
+        return Optional.ofNullable(snapshotPause);
+    }
+
+    /** Returns the total size of the commands applied since the last snapshot. */
+    public long bytesSinceSnapshot() {
+        return bytesSinceSnapshot.get();
+    }
+}
