@@ -137,7 +137,7 @@ class GermanLocaleTest {
                 assertThat(failure).isNotDone();
 
                 var resumed = new CompletableFuture<Void>();
-                onLogLine("there is room again", () -> resumed.complete(null));
+                onLogLine("the disk has free space again", () -> resumed.complete(null));
                 Files.delete(ballast);
                 Members.await("n3 accepts entries again", resumed::isDone);
                 assertThat(failure).isNotDone();

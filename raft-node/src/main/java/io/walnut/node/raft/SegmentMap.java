@@ -32,7 +32,7 @@ public record SegmentMap(long startLsn, long neededLsn, long endLsn, List<Piece>
         if (!(group.division().getRaftLog() instanceof WalRaftLog log)) {
             return Optional.empty();
         }
-        Wal wal = log.stored().wal();
+        Wal wal = log.wal();
         List<Piece> pieces = new ArrayList<>();
         for (SealedFiles.Part part : wal.sealedFiles().parts()) {
             Kind kind = part.isHole() ? Kind.HOLE : part.hasGaps() ? Kind.CLEANED : Kind.SEALED;

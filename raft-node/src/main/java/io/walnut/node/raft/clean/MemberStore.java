@@ -3,7 +3,6 @@ package io.walnut.node.raft.clean;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.Damage;
-import io.walnut.node.raft.storage.StoredEntries;
 import io.walnut.node.raft.storage.TermHistory;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.Wal;
@@ -32,16 +31,12 @@ public record MemberStore(
         return (WalRaftLog) division.getRaftLog();
     }
 
-    public StoredEntries entries() {
-        return log().stored();
-    }
-
     public Wal wal() {
-        return entries().wal();
+        return log().wal();
     }
 
     public Damage damage() {
-        return entries().damage();
+        return log().damage();
     }
 
     public long applied() {
@@ -61,7 +56,7 @@ public record MemberStore(
 
     /** Returns the first entry that a restart or a follower may need. Earlier ones matter only if they hold live batches. */
     public long floor() {
-        return Math.min(entries().firstVisible(), Math.min(snapshotIndex(), applied()));
+        return Math.min(log().firstVisible(), Math.min(snapshotIndex(), applied()));
     }
 
     /** Takes a snapshot of the present state and deletes the older ones, which need entries that are dead by now. */

@@ -44,8 +44,7 @@ final class EntryFetcher {
     WalRecord get(long index) {
         long to = Math.max(index + 1, store.damage().entries().skip(index));
         if (to != sampledTo) {
-            samples = Stream.concat(
-                            store.entries().samplesFrom(to - 1).stream(), store.committedAround(index, to).stream())
+            samples = Stream.concat(store.log().samplesFrom(to - 1).stream(), store.committedAround(index, to).stream())
                     .toList();
             sampledTo = to;
         }

@@ -90,7 +90,7 @@ record RepairResponse(
 
     /** Returns what this member has of the first entries in {@code [from, to)}. */
     static RepairResponse of(MemberStore store, long from, long to) throws IOException {
-        long shrinks = store.entries().shrinks();
+        long shrinks = store.log().shrinks();
         long committed = store.log().getLastCommittedIndex();
         Map<Long, WalRecord> entries = new HashMap<>();
         ListMultimap<Long, WalRecord> setAside = ArrayListMultimap.create();
@@ -110,9 +110,8 @@ record RepairResponse(
                 }
             }
         }
-        List<TermIndex> samples =
-                entries.isEmpty() ? List.of() : store.entries().samplesFrom(to - 1);
-        if (shrinks % 2 != 0 || shrinks != store.entries().shrinks()) {
+        List<TermIndex> samples = entries.isEmpty() ? List.of() : store.log().samplesFrom(to - 1);
+        if (shrinks % 2 != 0 || shrinks != store.log().shrinks()) {
             throw new IOException("the log was truncated meanwhile; ask again");
         }
         return new RepairResponse(

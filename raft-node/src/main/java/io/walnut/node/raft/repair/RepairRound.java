@@ -4,7 +4,7 @@ import io.walnut.node.raft.clean.LiveEntries;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.storage.StoredEntries;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.SealedFiles.Part;
@@ -154,7 +154,7 @@ final class RepairRound {
                             "node={} gets no copy of entry {}; it takes the leader's snapshot instead",
                             store.division().getId(),
                             index);
-                    store.entries().dropDamagedTail();
+                    store.log().dropDamagedTail();
                     changed = true;
                     return;
                 }
@@ -233,7 +233,7 @@ final class RepairRound {
                             .outdate(); // before the damage is cleared, because the snapshot still lacks the entries
                 }
                 for (WalRecord configuration : configurations) {
-                    store.entries().restored(configuration);
+                    store.log().restored(configuration);
                 }
                 OffsetRanges lacking = missing.build();
                 damage.narrow(lsns.from(), end.getAsLong(), lacking);
@@ -297,7 +297,7 @@ final class RepairRound {
                     } else {
                         fetched++;
                     }
-                    if (StoredEntries.isConfiguration(copy)) {
+                    if (WalRaftLog.isConfiguration(copy)) {
                         configurations.add(copy);
                     }
                     return copy;

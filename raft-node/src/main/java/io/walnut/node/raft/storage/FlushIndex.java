@@ -124,7 +124,7 @@ final class FlushIndex {
      * To be called after entries have become visible: the WAL may have synced them before, when nobody could be told. Advances in
      * another thread, because telling the division may wait for the lock that the caller holds.
      */
-    void notice() {
+    void catchUp() {
         if (Math.min(wal.durableLsn() - 1, visible.last()) > index) {
             ASIDE.execute(this::advance);
         }
@@ -172,7 +172,7 @@ final class FlushIndex {
                 shrinking = false;
                 index = flushed;
             }
-            notice(); // what became durable meanwhile was not reported; without room, the log is as it was
+            catchUp(); // what became durable meanwhile was not reported; without room, the log is as it was
         }
         ASIDE.execute(commitEvent);
         pending.completeUpTo(newIndex);

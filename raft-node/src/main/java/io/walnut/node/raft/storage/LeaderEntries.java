@@ -3,6 +3,7 @@ package io.walnut.node.raft.storage;
 import io.walnut.node.raft.entry.Entry;
 import io.walnut.wal.WalStorageFullException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -16,44 +17,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes a leader's entries into the log of a follower, unless the leader has been deposed since Ratis checked ({@link
- * LeaderRequest}). A full disk refuses them, as if they had not arrived, and the leader sends them again.
+ * Appends a leader's entries to the log of a follower, unless the leader has been deposed since Ratis checked the request ({@link
+ * LeaderRequest}). If the disk is full, the follower refuses the entries as if they had not arrived, and the leader sends them again.
  */
 final class LeaderEntries {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderEntries.class);
-
-    /** The log that the entries go to. */
-    interface Target {
-        AutoCloseableLock writeLock();
-
-        /** Appends entries that follow the last one. Called with the write lock. */
-        CompletableFuture<Long> write(List<Entry> entries) throws WalStorageFullException;
-
-        /** Removes all entries from this index on. Called with the write lock. */
-        void truncateFrom(long index) throws WalStorageFullException;
-
-        /** Whether an entry is known to be committed. */
-        boolean isCommitted(long index);
-
-        /** Runs a truncation at an entry whose term is unknown, which may therefore be the leader's own. */
-        void withoutVote(long index, FlushIndex.WalChange truncation);
-    }
 
     private final String name;
     private final RaftLogSeam.Division division;
     private final VisibleEntries visible;
     private final FlushIndex flushed;
-    private final Target target;
+    private final WalRaftLog log;
     private boolean refusing; // owned by the holder of the write lock
     private volatile @Nullable LeaderRequest last;
 
-    LeaderEntries(
-            String name, RaftLogSeam.Division division, VisibleEntries visible, FlushIndex flushed, Target target) {
-        this.name = name;
+    LeaderEntries(WalRaftLog log, RaftLogSeam.Division division, VisibleEntries visible, FlushIndex flushed) {
+        this.name = log.getName();
         this.division = division;
         this.visible = visible;
         this.flushed = flushed;
-        this.target = target;
+        this.log = log;
     }
 
     /**
@@ -64,15 +47,16 @@ final class LeaderEntries {
     CompletableFuture<Long> append(List<Entry> entries) {
         LeaderRequest request = LeaderRequest.running();
         last = request;
-        Optional<CompletableFuture<Long>> taken = take(entries, request, false);
-        if (taken.isEmpty()) {
-            taken = division.lock()
-                    .holding(() -> isDeposed(request) ? Optional.of(refusal(request)) : take(entries, request, true));
+        Optional<CompletableFuture<Long>> result = tryAppend(entries, request, false);
+        if (result.isEmpty()) {
+            result = division.lock()
+                    .holding(() ->
+                            isDeposed(request) ? Optional.of(refusal(request)) : tryAppend(entries, request, true));
         }
-        return isDeposed(request) ? refusal(request) : taken.orElseThrow();
+        return isDeposed(request) ? refusal(request) : result.orElseThrow();
     }
 
-    /** Whether the last request came with what is needed to check it again. For tests. */
+    /** See {@link WalRaftLog#lastRequestWasKnown}. */
     boolean lastRequestWasKnown() {
         return last != null;
     }
@@ -89,39 +73,39 @@ final class LeaderEntries {
     }
 
     /** Returns nothing, and does nothing, if entries contradict the log and {@code mayTruncate} is false. */
-    private Optional<CompletableFuture<Long>> take(
+    private Optional<CompletableFuture<Long>> tryAppend(
             List<Entry> entries, @Nullable LeaderRequest request, boolean mayTruncate) {
-        try (AutoCloseableLock _ = target.writeLock()) {
+        try (AutoCloseableLock _ = log.writeLock()) {
             if (request != null && request.previous != null && visible.contradict(request.previous)) {
                 return Optional.of(CompletableFuture.failedFuture(new IOException(name + ": the entry before those of "
                         + request + " was truncated meanwhile; the log ends at " + visible.lastTermIndex())));
             }
-            int fresh = knownEntries(entries);
-            if (fresh < entries.size() && entries.get(fresh).index() <= visible.last()) {
+            int firstNew = knownEntries(entries);
+            if (firstNew < entries.size() && entries.get(firstNew).index() <= visible.last()) {
                 if (!mayTruncate) {
                     return Optional.empty();
                 }
-                Entry first = entries.get(fresh);
+                Entry first = entries.get(firstNew);
                 if (visible.isUnreadable(first.index())) {
-                    target.withoutVote(first.index(), () -> cutOff(first));
+                    log.withoutVote(first.index(), () -> truncateAt(first));
                 } else {
-                    cutOff(first);
+                    truncateAt(first);
                 }
             }
-            if (fresh == entries.size()) {
-                // Known entries may still be in flight, and the reply promises that they are durable.
+            if (firstNew == entries.size()) {
+                // Known entries may still be in flight, and the reply must not be sent before they are durable.
                 return Optional.of(
                         entries.isEmpty()
                                 ? CompletableFuture.completedFuture(RaftLog.INVALID_LOG_INDEX)
                                 : flushed.whenDurable(entries.getLast().index()));
             }
-            CompletableFuture<Long> written = target.write(entries.subList(fresh, entries.size()));
+            CompletableFuture<Long> written = log.write(entries.subList(firstNew, entries.size()), request != null);
             if (refusing) {
                 refusing = false;
                 LOG.info(
-                        "{}: there is room again, accepts entries from {} on",
+                        "{}: the disk has free space again; accepting entries from {} on",
                         name,
-                        entries.get(fresh).index());
+                        entries.get(firstNew).index());
             }
             return Optional.of(written);
         } catch (WalStorageFullException e) {
@@ -134,17 +118,23 @@ final class LeaderEntries {
     }
 
     /** Removes the entries that {@code entry} contradicts, and fails their commands. */
-    private void cutOff(Entry entry) throws WalStorageFullException {
+    private void truncateAt(Entry entry) throws WalStorageFullException {
         long index = entry.index();
-
-        if (target.isCommitted(index)) {
+        if (index <= log.getLastCommittedIndex() || log.promisedEntries().forbidReplacing(index)) {
             throw new IllegalStateException(name + ": the leader's entry " + index + " of term " + entry.term()
                     + " contradicts a committed one of " + visible.termIndex(index));
         }
-        for (long gone = index; gone <= visible.last(); gone++) {
-            division.truncated().accept(existing(gone));
+        for (long removed = index; removed <= visible.last(); removed++) {
+            division.truncated().accept(existing(removed));
         }
-        target.truncateFrom(index);
+        try {
+            log.truncateFrom(index);
+        } catch (WalStorageFullException e) {
+            throw e;
+        } catch (IOException e) {
+            log.fail(e);
+            throw new UncheckedIOException(name + ": cannot truncate the log at " + index, e);
+        }
     }
 
     private LogEntryProto existing(long index) {
@@ -152,7 +142,7 @@ final class LeaderEntries {
             return Objects.requireNonNull(visible.get(index), () -> name + ": no entry " + index);
         } catch (IOException e) {
             LOG.warn(
-                    "{}: the leader replaces entry {}, which cannot be read; whoever submitted it here is not told: {}",
+                    "{}: the leader replaces entry {}, which cannot be read, so its submitter on this node gets no answer: {}",
                     name,
                     index,
                     e.getMessage());

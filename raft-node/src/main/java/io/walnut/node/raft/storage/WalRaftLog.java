@@ -1,5 +1,7 @@
 package io.walnut.node.raft.storage;
 
+import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.metrics.AppendTraces;
 import io.walnut.node.raft.entry.Entry;
 import io.walnut.node.raft.state.Submission;
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
@@ -7,9 +9,11 @@ import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
+import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalStorageFullException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,14 +26,19 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto.LogEntryBodyCase;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
+import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.metrics.RaftLogMetricsBase;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogEntryHeader;
+import org.apache.ratis.server.raftlog.RaftLogBase;
+import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.TransactionContext;
 import org.apache.ratis.util.AutoCloseableLock;
+import org.apache.ratis.util.TimeDuration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,14 +51,15 @@ import org.slf4j.LoggerFactory;
  * <p>A purge moves only the first index that Ratis sees. Segments are deleted in the background when no snapshot and no named log
  * needs them ({@link SnapshotSource#trimFloor}).
  *
- * <p>An I/O failure ends the log for good: futures fail, the state machine is told by {@code notifyLogFailed}, and the log
+ * <p>An I/O failure is final: futures fail, the state machine is notified with {@code notifyLogFailed}, and the log
  * closes. A follower survives a full disk while it appends ({@link LeaderEntries}). A leader stops accepting commands
  * before its disk is full ({@code FreeSpaceMonitor}).
  *
  * <p>Threads: {@code append}, {@code truncate}, {@code purge} and {@code onSnapshotInstalled} exclude each other by the write
- * lock of the base class. Reads take no lock. If the WAL has too much in flight, appends block.
+ * lock of the base class. Reads and commits never wait for that lock, because its holder may be waiting for the disk. If the
+ * WAL has too much in flight, appends block.
  */
-public final class WalRaftLog extends ReadableLog {
+public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     private static final Logger LOG = LoggerFactory.getLogger(WalRaftLog.class);
 
     private final RaftLogSeam.Division division;
@@ -61,11 +71,19 @@ public final class WalRaftLog extends ReadableLog {
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final Trimmer trimmer;
-    private final FollowerRetention catchingUp;
+    private final FollowerRetention followerRetention;
     private final LogStart start;
     private final LeaderEntries leaderEntries;
-    private final AcknowledgedEntries promised;
-    private final StoredEntries stored;
+    private final AcknowledgedEntries acknowledged;
+    private final DroppedSegments dropped;
+    private final VisibleEntries visible; // changed by the holder of the write lock
+    private final FlushIndex flushed;
+
+    /** Held while the commit index moves. Taken after the write lock. */
+    private final Object committing = new Object();
+
+    /** Passes a configuration entry to Ratis. Set when the log is opened. */
+    private volatile Consumer<LogEntryProto> onConfiguration = _ -> {};
 
     private WalRaftLog(
             RaftLogSeam.Division division,
@@ -75,7 +93,9 @@ public final class WalRaftLog extends ReadableLog {
             Wal wal,
             SnapshotSource snapshots,
             Damage damage) {
-        super(division, properties, wal, damage);
+        super(division.memberId(), division.snapshotIndex(), properties);
+        this.visible = new VisibleEntries(getName(), wal, damage);
+        this.flushed = new FlushIndex(wal, visible, division.commitEvent());
         this.division = division;
         this.storage = storage;
         this.votes = votes;
@@ -83,20 +103,16 @@ public final class WalRaftLog extends ReadableLog {
         this.snapshots = snapshots;
         this.metrics = new RaftLogMetricsBase(division.memberId());
         this.start = new LogStart(wal, snapshots, visible);
-        this.leaderEntries = new LeaderEntries(getName(), division, visible, flushed, new TargetOfLeader());
-        this.promised = new AcknowledgedEntries(
+        this.leaderEntries = new LeaderEntries(this, division, visible, flushed);
+        this.acknowledged = new AcknowledgedEntries(
                 getName(),
                 visible,
                 flushed,
                 () -> isOpened() ? getLastCommittedIndex() : INVALID_LOG_INDEX,
                 division.currentTerm());
         this.trimmer = new Trimmer(getName(), wal, snapshots, this::fail);
-        this.stored = new StoredEntries(
-                this,
-                wal,
-                division.lock(),
-                new DroppedSegments(storage.getStorageDir().getRoot().toPath()));
-        this.catchingUp = new FollowerRetention(System::nanoTime);
+        this.dropped = new DroppedSegments(storage.getStorageDir().getRoot().toPath());
+        this.followerRetention = new FollowerRetention(System::nanoTime);
     }
 
     /**
@@ -132,7 +148,7 @@ public final class WalRaftLog extends ReadableLog {
                 votes.load().getTerm(),
                 consumer));
         flushed.followWal(this::fail);
-        stored.onConfiguration = consumer;
+        onConfiguration = consumer;
         LOG.info(
                 "{}: opened startLsn={} entries={} snapshot={}",
                 getName(),
@@ -182,43 +198,9 @@ public final class WalRaftLog extends ReadableLog {
         flushed.sync();
     }
 
-    /** Whether the last entries of a leader came with what is needed to check them again. For tests. */
+    /** Returns whether the last entries from a leader came with a {@link LeaderRequest}. For tests. */
     public boolean lastRequestWasKnown() {
         return leaderEntries.lastRequestWasKnown();
-    }
-
-    private final class TargetOfLeader implements LeaderEntries.Target {
-        @Override
-        public AutoCloseableLock writeLock() {
-            return WalRaftLog.this.writeLock();
-        }
-
-        @Override
-        public CompletableFuture<Long> write(List<Entry> entries) throws WalStorageFullException {
-            return WalRaftLog.this.write(entries, LeaderRequest.running() != null);
-        }
-
-        @Override
-        public void withoutVote(long index, FlushIndex.WalChange truncation) {
-            stored.withoutVote(index, truncation);
-        }
-
-        @Override
-        public boolean isCommitted(long index) {
-            return index <= getLastCommittedIndex() || promised.forbidReplacing(index);
-        }
-
-        @Override
-        public void truncateFrom(long index) throws WalStorageFullException {
-            try {
-                WalRaftLog.this.truncateFrom(index);
-            } catch (WalStorageFullException e) {
-                throw e;
-            } catch (IOException e) {
-                fail(e);
-                throw new UncheckedIOException(getName() + ": cannot truncate the log at " + index, e);
-            }
-        }
     }
 
     /**
@@ -226,10 +208,10 @@ public final class WalRaftLog extends ReadableLog {
      * whole batch to read one record. A follower that replays its log would otherwise read every batch as often as it has
      * entries.
      *
-     * @throws WalStorageFullException if there is no room for an entry. It and those after it are not in the log and were never
+     * @throws WalStorageFullException if there is no space for an entry. It and those after it are not in the log and were never
      *     visible
      */
-    private CompletableFuture<Long> write(List<Entry> entries, boolean staged) throws WalStorageFullException {
+    CompletableFuture<Long> write(List<Entry> entries, boolean staged) throws WalStorageFullException {
         try (AutoCloseableLock _ = writeLock()) {
             checkLogState();
             Batch batch = new Batch();
@@ -253,8 +235,138 @@ public final class WalRaftLog extends ReadableLog {
             fail(e);
             return CompletableFuture.failedFuture(e);
         } finally {
-            flushed.notice();
+            flushed.catchUp();
         }
+    }
+
+    // ---- committing
+
+    /** Needs no write lock, because no leader truncates an entry that is about to be committed. */
+    @Override
+    public boolean updateCommitIndex(long majorityIndex, long currentTerm, boolean isLeader) {
+        synchronized (committing) {
+            // Stops before a damaged entry, which could be neither applied nor, once committed, replaced by a snapshot.
+            long readable = visible.damage.firstFrom(getLastCommittedIndex() + 1) - 1;
+            boolean moved = super.updateCommitIndex(Math.min(majorityIndex, readable), currentTerm, isLeader);
+            traces().reached(AppendTrace.Step.COMMIT, getLastCommittedIndex());
+            return moved;
+        }
+    }
+
+    /** Only {@link #updateCommitIndex} calls this, and continues without the lock. */
+    @Override
+    public @Nullable AutoCloseableLock tryWriteLock(TimeDuration timeout) {
+        return null;
+    }
+
+    @Override
+    public void updateSnapshotIndex(long index) {
+        try (AutoCloseableLock _ = writeLock()) {
+            synchronized (committing) {
+                super.updateSnapshotIndex(index);
+            }
+        }
+    }
+
+    /** Returns the traces of the appends in flight. */
+    public AppendTraces traces() {
+        return flushed.traces;
+    }
+
+    // ---- reading
+
+    @Override
+    public @Nullable LogEntryProto cached(long index) throws IOException {
+        try (Entry entry = visible.cached(index)) {
+            return entry == null ? null : entry.parse();
+        }
+    }
+
+    @Override
+    public boolean applyCached(long index, long beforeTerm, Applier.Commands commands) {
+        try (Entry entry = visible.cached(index)) {
+            return apply(entry, beforeTerm, commands);
+        }
+    }
+
+    @Override
+    public boolean applyStored(long index, long beforeTerm, Applier.Commands commands) throws IOException {
+        try (Entry entry = serialized(index)) {
+            return apply(entry, beforeTerm, commands);
+        }
+    }
+
+    private static boolean apply(@Nullable Entry entry, long beforeTerm, Applier.Commands commands) {
+        if (entry == null || entry.kind() != LogEntryBodyCase.STATEMACHINELOGENTRY || entry.term() >= beforeTerm) {
+            return false;
+        }
+        commands.apply(
+                entry.term(), entry.index(), EntryBytes.command(entry.bytes()).orElseGet(() -> ByteBuffer.allocate(0)));
+        return true;
+    }
+
+    /** Returns an entry without parsing it, if it is in memory. The caller must release it. */
+    public @Nullable Entry serializedIfCached(long index) {
+        return visible.cached(index);
+    }
+
+    /** Returns an entry without parsing it, or null if there is none. May wait for the disk. The caller must release it. */
+    public @Nullable Entry serialized(long index) throws IOException {
+        checkLogState();
+        return visible.serialized(index, index <= getLastCommittedIndex());
+    }
+
+    @Override
+    public void applied(long index) {
+        visible.applied(index);
+    }
+
+    @Override
+    public @Nullable LogEntryProto get(long index) throws RaftLogIOException {
+        checkLogState();
+        try {
+            return visible.get(index);
+        } catch (IOException e) {
+            throw new RaftLogIOException(getName() + ": cannot read entry " + index, e);
+        }
+    }
+
+    @Override
+    public EntryWithData getEntryWithData(long index) throws RaftLogIOException {
+        LogEntryProto entry = get(index);
+        if (entry == null) {
+            throw new RaftLogIOException(getName() + ": no entry " + index + " in " + visible.bounds());
+        }
+        return newEntryWithData(entry, null);
+    }
+
+    @Override
+    public @Nullable TermIndex getTermIndex(long index) {
+        checkLogState();
+        return visible.termIndex(index);
+    }
+
+    @Override
+    public LogEntryHeader[] getEntries(long startIndex, long endIndex) {
+        checkLogState();
+        return visible.headers(startIndex, endIndex);
+    }
+
+    @Override
+    public long getStartIndex() {
+        Bounds now = visible.bounds();
+        return now.isEmpty() ? INVALID_LOG_INDEX : now.first();
+    }
+
+    @Override
+    public @Nullable TermIndex getLastEntryTermIndex() {
+        checkLogState();
+        return visible.lastTermIndex();
+    }
+
+    @Override
+    public long getFlushIndex() {
+        return flushed.get();
     }
 
     // ---- removing entries
@@ -270,21 +382,21 @@ public final class WalRaftLog extends ReadableLog {
         }
     }
 
-    /** Called with the write lock. */
-    private void truncateFrom(long index) throws IOException {
+    /** Removes all entries from {@code index} on. Called with the write lock. */
+    void truncateFrom(long index) throws IOException {
         Bounds old = visible.bounds();
         if (index <= old.last()) {
-            Bounds fresh = new Bounds(old.first(), index - 1, old.before());
-            flushed.shrink(() -> wal.truncateAfter(index - 1), fresh, index - 1);
+            Bounds remaining = new Bounds(old.first(), index - 1, old.before());
+            flushed.shrink(() -> wal.truncateAfter(index - 1), remaining, index - 1);
         }
     }
 
-    /** Keeps the last entry visible, because a leader without any entry sends snapshots for ever. */
+    /** Keeps the last entry visible, because a leader without any entry sends snapshots forever. */
     @Override
     protected CompletableFuture<Long> purgeImpl(long index) {
         try (AutoCloseableLock _ = writeLock()) {
             Bounds old = visible.bounds();
-            long upTo = Math.min(Math.min(index, old.last() - 1), catchingUp.firstKept() - 1);
+            long upTo = Math.min(Math.min(index, old.last() - 1), followerRetention.firstKept() - 1);
             if (upTo >= old.first()) {
                 visible.hideUpTo(upTo);
             }
@@ -300,25 +412,20 @@ public final class WalRaftLog extends ReadableLog {
         CompletableFuture<Long> _ = purgeImpl(index);
     }
 
-    /** The entries as the WAL has them, for repairs and cleaning. */
-    public StoredEntries stored() {
-        return stored;
-    }
-
     /** Whether this snapshot may replace the log of a follower now. See {@link Damage#allowsSnapshotFor}. */
     public boolean maySend(SnapshotInfo snapshot, String follower) {
         return visible.damage.allowsSnapshotFor(follower) && snapshots.isCurrent(snapshot);
     }
 
-    /** Followers whose next entries are kept. */
+    /** Returns the followers for which the log keeps entries until they have caught up. */
     public FollowerRetention catchingUp() {
-        return catchingUp;
+        return followerRetention;
     }
 
     @Override
     public CompletableFuture<Long> onSnapshotInstalled(long lastSnapshotIndex) {
         try (AutoCloseableLock _ = writeLock()) {
-            TermIndex snapshot = start.fromInstalled(lastSnapshotIndex, flushed, promised);
+            TermIndex snapshot = start.fromInstalled(lastSnapshotIndex, flushed, acknowledged);
             updateSnapshotIndex(lastSnapshotIndex);
             updatePurgeIndex(lastSnapshotIndex);
             visible.damage.replacedLog();
@@ -337,9 +444,97 @@ public final class WalRaftLog extends ReadableLog {
         return metrics;
     }
 
-    // ---- votes and promises
+    // ---- repairs and cleaning, which also use the entries that Ratis no longer sees
 
-    /** Both copies are durable on return. */
+    public Wal wal() {
+        return wal;
+    }
+
+    public Damage damage() {
+        return visible.damage;
+    }
+
+    /** Returns the first entry that Ratis sees, and may send to a follower. */
+    public long firstVisible() {
+        return visible.bounds().first();
+    }
+
+    /** Returns a counter of truncations. If two calls return the same even number, no entry was removed or replaced between them. */
+    public long shrinks() {
+        return flushed.shrinks.get();
+    }
+
+    /** Returns some entries from {@code index} on, at growing distances, and the last one. Unreadable ones are left out. */
+    public List<TermIndex> samplesFrom(long index) {
+        List<TermIndex> samples = new ArrayList<>();
+        long last = visible.last();
+        for (long distance = 0; index + distance < last; distance = Math.max(1, 4 * distance)) {
+            sample(index + distance, samples);
+        }
+        sample(last, samples);
+        return samples;
+    }
+
+    private void sample(long index, List<TermIndex> samples) {
+        try {
+            long tag = visible.peekTag(index);
+            if (tag != EntryTag.ACCEPTED_LOSS) {
+                samples.add(EntryTag.termIndex(tag, index));
+            }
+        } catch (WalException e) {
+            // With fewer samples a repair can verify fewer copies, but it never accepts a wrong one.
+        }
+    }
+
+    /** Returns whether a record holds a configuration, which needs {@link #restored}. */
+    public static boolean isConfiguration(WalRecord record) {
+        return EntryTag.kind(record.tag()) == LogEntryProto.LogEntryBodyCase.CONFIGURATIONENTRY;
+    }
+
+    /** Tells Ratis of a configuration that could not be read when the log was opened. */
+    public void restored(WalRecord configuration) throws IOException {
+        LogEntryProto entry = EntryBytes.decode(configuration.payload());
+        var _ = division.lock().holding(() -> {
+            if (entry.getIndex() > getLastCommittedIndex()
+                    && samplesFrom(entry.getIndex()).contains(TermIndex.valueOf(entry))) {
+                onConfiguration.accept(entry);
+            }
+            return entry;
+        });
+    }
+
+    /** Drops a follower's entries from the first damaged one that is not committed here. The leader then sends a snapshot. */
+    public void dropDamagedTail() {
+        var _ = division.lock().holding(() -> {
+            try (AutoCloseableLock _ = writeLock()) {
+                long index = visible.damage.firstFrom(getLastCommittedIndex() + 1);
+                if (index <= visible.last()) {
+                    withoutVote(index, () -> truncateImpl(index).join());
+                }
+                return index;
+            }
+        });
+    }
+
+    /**
+     * Runs a truncation at a damaged entry. The entries after it may be committed, and may be the last good copies, so this first keeps
+     * their segments and gives up the vote.
+     */
+    void withoutVote(long index, FlushIndex.WalChange truncation) {
+        if (index <= getLastCommittedIndex()) {
+            throw new IllegalStateException("entry " + index + " is committed and waits for its repair");
+        }
+        try {
+            dropped.keep(wal, index);
+            acknowledged.withoutVote(truncation);
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot drop the damaged entry " + index, e);
+        }
+    }
+
+    // ---- votes and acknowledged entries
+
+    /** Both copies of the vote are durable on return. */
     @Override
     public void persistMetadata(RaftStorageMetadata metadata) throws IOException {
         votes.persist(metadata);
@@ -355,17 +550,17 @@ public final class WalRaftLog extends ReadableLog {
         return votes.load();
     }
 
-    /** What this member has promised to keep, and what it tells its followers of theirs. */
+    /** Returns the link to the record of the entries that this member and its followers have acknowledged. */
     public AcknowledgedEntries promisedEntries() {
-        return promised;
+        return acknowledged;
     }
 
-    // ---- the end
+    // ---- failing and closing
 
     /**
-     * Ends the log for good. Reported from a separate thread, because the caller may hold any lock or be the WAL's own thread.
+     * Fails the log permanently. The failure is reported from a separate thread, because the caller may hold any lock or be the WAL's own thread.
      */
-    private void fail(Throwable cause) {
+    void fail(Throwable cause) {
         if (closed.get() || !failure.compareAndSet(null, cause)) {
             return;
         }
@@ -386,7 +581,7 @@ public final class WalRaftLog extends ReadableLog {
         if (!closed.compareAndSet(false, true)) {
             return;
         }
-        promised.close(failure.get() == null);
+        acknowledged.close(failure.get() == null);
         super.close();
         try (AutoCloseableLock _ = writeLock()) {
             visible.close();
