@@ -37,7 +37,7 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
     }
 
     static AccessToken in(Path file) {
-        Reloading<String> token = new Reloading<>(List.of(file), () -> read(file));
+        CredentialFiles<String> token = new CredentialFiles<>(List.of(file), () -> read(file));
         if (Pem.isReadableByAll(file)) {
             LoggerFactory.getLogger(AccessToken.class)
                     .warn("every user of this machine may read {}; set its mode to 0600", file);

@@ -34,7 +34,7 @@ final class Dialer {
         registerMissingProviders();
     }
 
-    private final @Nullable Reloading<SslContext> certificates;
+    private final @Nullable CredentialFiles<SslContext> certificates;
     private final @Nullable AccessToken token;
 
     Dialer(@Nullable Tls tls, @Nullable AccessToken token) {
@@ -42,7 +42,7 @@ final class Dialer {
             throw new IllegalStateException(
                     "an access token is never sent without TLS; set up TLS too, or remove the token");
         }
-        this.certificates = tls == null ? null : new Reloading<>(tls.files(), () -> TlsContext.load(tls));
+        this.certificates = tls == null ? null : new CredentialFiles<>(tls.files(), () -> TlsContext.load(tls));
         this.token = token;
     }
 

@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Gives each new connection the certificates that were read last, and explains handshakes that fail. */
 final class TlsContext extends SslContext {
-    private final Reloading<SslContext> current;
+    private final CredentialFiles<SslContext> current;
 
-    TlsContext(Reloading<SslContext> current) {
+    TlsContext(CredentialFiles<SslContext> current) {
         this.current = current;
     }
 

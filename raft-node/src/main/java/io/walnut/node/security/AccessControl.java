@@ -6,6 +6,7 @@ import io.walnut.node.config.PeerConfig;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.task.PeriodicTask;
+import io.walnut.reload.Reloading;
 import java.io.IOException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -83,13 +84,10 @@ public final class AccessControl implements AutoCloseable {
         Reloading<Certificates> certificates = security.tls().isEmpty()
                 ? null
                 : new Reloading<>(
-                        "certificates",
-                        (watch, previous) -> Certificates.read(config, watch, previous, clock.instant()),
-                        _ -> "");
+                        (watch, previous) -> Certificates.read(config, watch, previous, clock.instant()), _ -> "");
         Reloading<AccessRules> rules = security.accessFile().isEmpty()
                 ? null
                 : new Reloading<>(
-                        "access file",
                         (watch, previous) ->
                                 AccessFile.read(security.accessFile().orElseThrow(), watch, previous),
                         AccessRules::flaw);
@@ -130,9 +128,9 @@ public final class AccessControl implements AutoCloseable {
     /** Reloads what has changed, and has the open connections checked. */
     synchronized void look() {
         try {
-            Objects.requireNonNull(certificates).look(audit);
+            reload(Objects.requireNonNull(certificates), "certificates");
             if (rules != null) {
-                rules.look(audit);
+                reload(rules, "access file");
             }
             RemoteKeySet remoteKeys = rules().remoteKeys();
             if (remoteKeys != null) {
@@ -145,6 +143,25 @@ public final class AccessControl implements AutoCloseable {
         } catch (RuntimeException e) { // it would end the timer's task
             LOG.error("node={}: cannot check certificates and rights", nodeId, e);
         }
+    }
+
+    /** Reads changed files only when they are the same in two consecutive checks, so that none is read while half written. */
+    private void reload(Reloading<?> files, String what) {
+        if (files.detectChange()) {
+            return;
+        }
+        files.reloadIfDue((result, problem) -> {
+            if (result == Reloading.Result.LOADED) {
+                LOG.info("reloaded the {}", what);
+                audit.reloaded(what, "ok");
+            } else {
+                String text = result == Reloading.Result.REJECTED
+                        ? "the previous version stays in force: " + problem
+                        : problem;
+                LOG.error("cannot reload the {}; {}", what, text);
+                audit.reloaded(what, text);
+            }
+        });
     }
 
     /** Logs the certificates that have expired or soon will: when that list changes, and then daily. */
@@ -211,8 +228,15 @@ public final class AccessControl implements AutoCloseable {
 
     private Stream<String> failedReloads() {
         return Stream.concat(
-                Stream.of(certificates, rules).filter(Objects::nonNull).flatMap(files -> files.warning().stream()),
+                Stream.concat(warningIfStale(certificates, "certificates"), warningIfStale(rules, "access file")),
                 Stream.ofNullable(rules().remoteKeys()).flatMap(keys -> keys.warning().stream()));
+    }
+
+    /** Leaves out the reason, because it may quote the files. */
+    private static Stream<String> warningIfStale(@Nullable Reloading<?> files, String what) {
+        return files != null && files.isStale()
+                ? Stream.of("this node cannot reload its " + what + "; its log says why")
+                : Stream.empty();
     }
 
     private Optional<String> expired() {

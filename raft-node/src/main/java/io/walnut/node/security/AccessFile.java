@@ -89,7 +89,7 @@ public final class AccessFile {
         }
     }
 
-    /** See {@link Reloading.Loader}. */
+    /** See {@link io.walnut.reload.Reloading.Loader}. */
     static AccessRules read(Path file, UnaryOperator<Path> watch, @Nullable AccessRules previous) throws IOException {
         AccessFile parsed = new AccessFile();
         Jwts jwts = null;

@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import io.walnut.reload.Reloading;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -11,31 +12,32 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A value that is read from files, and again when they have changed. Thread-safe. */
-final class Reloading<T> {
+/** Holds a client's certificates or token. A client has no thread for {@link Reloading} them, so its calls do that. Thread-safe. */
+final class CredentialFiles<T> {
     private static final long CHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
 
-    interface Loader<T> {
-        T load() throws IOException;
+    private final List<Path> files;
+    private final Reloading<T> current;
+    private final ReentrantLock lock = new ReentrantLock();
+    private volatile long dueNanos = System.nanoTime() + CHECK_NANOS;
+
+    interface Parser<T> {
+        T parse() throws IOException;
     }
 
-    private final List<Path> files;
-    private final Loader<T> loader;
-    private final ReentrantLock lock = new ReentrantLock();
-    private volatile T value;
-    private volatile long dueNanos = System.nanoTime() + CHECK_NANOS;
-    // Guarded by the lock.
-    private List<String> loaded;
-    private List<String> reported = List.of();
-
     /** @throws UncheckedIOException if the files cannot be used */
-    Reloading(List<Path> files, Loader<T> loader) {
+    CredentialFiles(List<Path> files, Parser<T> parser) {
         this.files = files;
-        this.loader = loader;
-        loaded = files.stream().map(Reloading::version).toList();
         try {
-            value = loader.load();
+            current = new Reloading<>(
+                    (watch, previous) -> {
+                        for (Path file : files) {
+                            Path unused = watch.apply(file);
+                        }
+                        return parser.parse();
+                    },
+                    value -> "");
         } catch (IOException e) {
             throw new UncheckedIOException(e.getMessage(), e);
         }
@@ -43,7 +45,7 @@ final class Reloading<T> {
 
     /** Returns the last good value, without touching a file. */
     T value() {
-        return value;
+        return current.get();
     }
 
     /** Makes the next {@link #refresh} check the files, however recent the last check is. */
@@ -68,30 +70,25 @@ final class Reloading<T> {
     }
 
     private void reload(Runnable onChange) {
-        List<String> found = files.stream().map(Reloading::version).toList();
-        if (found.equals(loaded) || found.contains("")) {
-            return;
+        if (files.stream().anyMatch(CredentialFiles::isPipe)) {
+            return; // it can be read only once
         }
-        try {
-            value = loader.load();
-            loaded = found;
-            onChange.run();
-            LOG.info("files={}: reloaded", files);
-        } catch (IOException e) {
-            if (!found.equals(reported)) {
-                reported = found;
-                LOG.warn("files={}: keeping their previous contents: {}", files, e.getMessage());
+        boolean unused = current.detectChange();
+        current.reloadIfDue((result, problem) -> {
+            if (result == Reloading.Result.LOADED) {
+                onChange.run();
+                LOG.info("files={}: reloaded", files);
+            } else {
+                LOG.warn("files={}: keeping their previous contents: {}", files, problem);
             }
-        }
+        });
     }
 
-    /** Returns an empty string for a pipe, which can be read only once. */
-    private static String version(Path file) {
+    private static boolean isPipe(Path file) {
         try {
-            BasicFileAttributes found = Files.readAttributes(file, BasicFileAttributes.class);
-            return found.isOther() ? "" : found.fileKey() + " " + found.lastModifiedTime() + " " + found.size();
+            return Files.readAttributes(file, BasicFileAttributes.class).isOther();
         } catch (IOException e) {
-            return "missing";
+            return false;
         }
     }
 }
