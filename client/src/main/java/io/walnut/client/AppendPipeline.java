@@ -1,7 +1,8 @@
 package io.walnut.client;
 
-import io.walnut.client.ProducerSession.AfterFailure;
+import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
+import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.protocol.v1.ProducerStamp;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -13,19 +14,40 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes batches for one log from any thread, bounds how many are in flight, and completes their futures. A
- * {@link ProducerSession} sends them and decides how each of them ends.
+ * Sends the batches of one producer to one log, in order and many at a time, and completes the future of each exactly once. It
+ * accepts batches from any thread, and limits how many are in flight.
  *
- * <p>Thread-safe. One lock guards the pipeline and its session; it is never held while a future completes.
+ * <pre>
+ * add -> unsent -> (stream) -> in flight -> answer -> future
+ *          ^                       |
+ *          +---- stream broken ----+      all of them again, in order, with the same sequence numbers
+ * </pre>
+ *
+ * <p>The log recognises a batch that it already has by producer id, epoch and sequence, so sending a batch again never duplicates
+ * it. After a batch that is refused for good, the log can never accept the sequence numbers that follow. The batches behind it
+ * therefore continue in a new epoch, unless they may have been applied ({@link #refused}).
+ *
+ * <p>Thread-safe. One lock guards all state. Futures are queued in {@link Completions} and completed after the lock is released.
  */
 final class AppendPipeline implements AppendCall.Listener {
+    /** What happens to the batches behind one that failed for good. */
+    enum AfterFailure {
+        /** They fail too, so that the acknowledged batches are a prefix of those given. */
+        STOP,
+        /** They are still sent: each batch succeeds or fails by itself. */
+        CONTINUE
+    }
+
     private final String log;
     private final ClusterAccess cluster;
     private final AppenderOptions options;
     private final ScheduledExecutorService timer;
+    private final AfterFailure afterFailure;
+    private final AbandonedProducers abandoned;
     private final AtomicReference<@Nullable Runnable> alarm = new AtomicReference<>();
     private final ReentrantLock lock = new ReentrantLock();
 
@@ -33,10 +55,20 @@ final class AppendPipeline implements AppendCall.Listener {
     private final PendingBatches pending;
     private final WaitingLine waitingForRoom = new WaitingLine(lock);
     private final Completions completions = new Completions(lock);
-    private final ProducerSession session;
+    private final NodeFailures failures = new NodeFailures();
+    private final RetrySchedule retries;
+    /** Invariant: not null while batches are in flight. */
+    private @Nullable AppendCall stream;
+    /** True from a broken stream until the pause before the next one is over. */
+    private boolean pausing;
 
-    /** Written under the lock, but read without it for every record. */
+    private @Nullable ScheduledFuture<?> pause;
+
+    private boolean producerAbandoned;
+
+    // Written under the lock, but read without it for every record.
     private volatile boolean closed;
+    private volatile @Nullable WalnutException failure;
 
     AppendPipeline(
             String log,
@@ -51,8 +83,9 @@ final class AppendPipeline implements AppendCall.Listener {
         this.options = options;
         this.timer = timer;
         this.pending = pending;
-        this.session = new ProducerSession(
-                log, cluster, timer, afterFailure, abandoned, this, pending, completions, waitingForRoom);
+        this.afterFailure = afterFailure;
+        this.abandoned = abandoned;
+        this.retries = new RetrySchedule(cluster, this::pauseEnded);
     }
 
     /**
@@ -73,11 +106,11 @@ final class AppendPipeline implements AppendCall.Listener {
             if (closed) {
                 return false;
             }
-            WalnutException failed = session.failure();
+            WalnutException failed = failure;
             if (failed != null) {
                 throw failed;
             }
-            session.add(batch);
+            add(batch);
             return true;
         } finally {
             if (needsNoWait(0)) {
@@ -89,7 +122,7 @@ final class AppendPipeline implements AppendCall.Listener {
     }
 
     private boolean needsNoWait(int bytes) {
-        return session.failure() != null || closed || hasRoom(bytes);
+        return failure != null || closed || hasRoom(bytes);
     }
 
     /**
@@ -105,7 +138,7 @@ final class AppendPipeline implements AppendCall.Listener {
                 return false;
             }
             batch.trace(cluster.tracer(), log, true);
-            session.add(batch);
+            add(batch);
             return true;
         } finally {
             lock.unlock();
@@ -116,7 +149,7 @@ final class AppendPipeline implements AppendCall.Listener {
     boolean takes(int bytes) {
         lock.lock();
         try {
-            return session.failure() == null && !closed && hasRoom(bytes);
+            return failure == null && !closed && hasRoom(bytes);
         } finally {
             lock.unlock();
         }
@@ -193,7 +226,7 @@ final class AppendPipeline implements AppendCall.Listener {
     /** Returns the failure that has stopped this pipeline, or null. */
     @Nullable
     WalnutException failure() {
-        return session.failure();
+        return failure;
     }
 
     /** Returns whether this pipeline was closed, by its appender or together with the client. */
@@ -216,7 +249,7 @@ final class AppendPipeline implements AppendCall.Listener {
     void close() {
         locked(() -> {
             closed = true;
-            session.close();
+            failPendingOnClose();
             waitingForRoom.changed();
         });
         ring();
@@ -258,7 +291,7 @@ final class AppendPipeline implements AppendCall.Listener {
             }
             onClosed.accept(pending);
             closed = true;
-            session.hangUp();
+            hangUp();
             return true;
         } finally {
             lock.unlock();
@@ -267,27 +300,27 @@ final class AppendPipeline implements AppendCall.Listener {
 
     /** Enforces the deadlines of the batches and the time limit of a silent stream. To be called every few milliseconds. */
     void tick() {
-        locked(session::checkTimeouts);
+        locked(this::checkTimeouts);
     }
 
     /** Fails everything in flight, as the end of a stream for good does. */
     void fail(WalnutException cause) {
-        locked(() -> session.failAll(cause));
+        locked(() -> failAll(cause));
     }
 
     /** Continues after the pause that follows a broken stream. */
-    void pauseEnded() {
-        locked(session::pauseEnded);
+    private void pauseEnded() {
+        locked(this::resumeAfterPause);
     }
 
     @Override
     public void answered(AppendCall from, AppendStreamResponse response) {
-        locked(() -> session.answered(from, response));
+        locked(() -> handleAnswer(from, response));
     }
 
     @Override
     public void ended(AppendCall from, WalnutException failed, String leaderAddress) {
-        locked(() -> session.ended(from, failed, leaderAddress));
+        locked(() -> handleStreamEnd(from, failed, leaderAddress));
     }
 
     /** Runs the action with the lock held, and then, without it, completes the futures of the batches that have ended. */
@@ -298,6 +331,318 @@ final class AppendPipeline implements AppendCall.Listener {
         } finally {
             lock.unlock();
             completions.run();
+        }
+    }
+
+    // ---- The producer protocol. All methods below require the lock.
+
+    /** Takes a batch and sends it, or keeps it for the next stream if this one has just broken. */
+    private void add(PendingBatch batch) {
+        if (pending.isEmpty()) {
+            retries.forgetRefusals();
+        }
+        pending.add(batch);
+        sendUnsent();
+    }
+
+    private void sendUnsent() {
+        if (pausing || !pending.hasUnsent()) {
+            return;
+        }
+        String target = stream == null ? retries.target() : stream.endpoint();
+        try {
+            sendUnsentTo(target);
+        } catch (RuntimeException | Error e) {
+            // If it were thrown on, it would end the timer task that enforces the deadlines.
+            sendAgain(target, Errors.unavailable(target + ": " + e.getMessage(), e), "");
+        }
+    }
+
+    private void sendUnsentTo(String target) {
+        AppendCall open = stream;
+        if (open == null) {
+            open = new AppendCall(target, cluster, this);
+            stream = open;
+        }
+        for (PendingBatch batch = pending.nextToSend(); batch != null; batch = pending.nextToSend()) {
+            open.send(batch.condition
+                    .request(log, batch.batch)
+                    .setProducer(pending.stamp(batch))
+                    .setTraceparent(batch.traceparent)
+                    .build());
+        }
+    }
+
+    /** Handles the answer to the oldest batch in flight. */
+    private void handleAnswer(AppendCall from, AppendStreamResponse response) {
+        if (from != stream) {
+            return;
+        }
+        PendingBatch head = pending.head();
+        if (head == null) {
+            sendAgain(
+                    from.endpoint(),
+                    Errors.internal(from.endpoint() + ": sent an answer that belongs to no request", null),
+                    "");
+            return;
+        }
+        if (response.hasOk()) {
+            acknowledged(from, head, response.getOk());
+        } else {
+            refused(from, head, response.getError());
+        }
+        sendUnsent();
+    }
+
+    private void acknowledged(AppendCall from, PendingBatch head, AppendResponse ok) {
+        if (ok.getNextOffset() - ok.getFirstOffset() != head.batch.getCount()) {
+            String message = from.endpoint() + ": acknowledged offsets " + ok.getFirstOffset() + " to "
+                    + ok.getNextOffset() + " for a batch of " + head.batch.getCount() + " records";
+            sendAgain(from.endpoint(), Errors.unknown(message, null), "");
+            return;
+        }
+        cluster.router().leads(from.endpoint());
+        retries.reset();
+        failures.clear();
+        Appended appended = Appended.of(ok);
+        pending.sawEnd(ok.getNextOffset());
+        pending.acknowledgeHead();
+        completions.add(() -> head.future.complete(appended));
+        waitingForRoom.changed();
+    }
+
+    /**
+     * Handles the refusal of the oldest batch in flight, the head. A node accepts a batch only if it has accepted the one before
+     * it in the same epoch, so the refusal also decides what happens to the batches behind the head:
+     *
+     * <ul>
+     *   <li>The refusal is temporary: all batches are sent again, in order, with the same sequence numbers.
+     *   <li>The refusal is final, and the head was certainly not applied, neither by this attempt nor by an earlier one: its
+     *       place in the epoch stays empty for ever. No batch behind it was or will be accepted in this epoch, not even by an
+     *       attempt whose answer was lost, and the log refuses attempts of this epoch once it has accepted one of the next. So
+     *       all of them continue in a new epoch.
+     *   <li>The refusal is final, but the head may have been applied: the refusal itself leaves that open, or an earlier attempt
+     *       had an unknown outcome and the log has since forgotten this producer. Then every batch behind the head that was ever
+     *       sent may have been applied too. With a new sequence number it would be appended a second time, so its outcome is
+     *       reported as unknown. Batches that were never sent continue in a new epoch.
+     * </ul>
+     */
+    private void refused(AppendCall from, PendingBatch head, ErrorDetail detail) {
+        WalnutException refusal = Errors.of(detail);
+        boolean mayBeApplied = head.ambiguous || refusal.mayHaveBeenApplied();
+        if (refusal.retryable()) {
+            hangUp();
+            // Breaking the stream made all batches in flight ambiguous, but this one has been answered.
+            head.ambiguous = mayBeApplied;
+            sendAgain(from.endpoint(), refusal, detail.getLeaderAddress());
+            return;
+        }
+        if (refusal instanceof WalnutException.OutOfSequence
+                && !mayBeApplied
+                && (head.sequence > 0
+                        || detail.getEndOffset() > pending.stamp(head).getBeganAt())
+                && !pending.isNamed()) {
+            // The log has forgotten this producer, because it was idle, or the log was created anew or had too many
+            // other producers since. Or it cannot tell whether it has. No batch can be a duplicate.
+            pending.sawEnd(detail.getEndOffset());
+            failures.add(from.endpoint(), refusal, "");
+            restartInNewEpoch();
+            return;
+        }
+        WalnutException failed = mayBeApplied ? Errors.afterUnknown(refusal) : refusal;
+        pending.refuseHead(mayBeApplied);
+        if (afterFailure == AfterFailure.STOP) {
+            completions.add(() -> head.fail(failed));
+            stop(failed);
+            return;
+        }
+        if (!head.givenUp) {
+            completions.add(() -> head.fail(failed));
+        }
+        if (mayBeApplied) {
+            giveUpAmbiguous(failed);
+        } else {
+            restartInNewEpoch();
+        }
+        waitingForRoom.changed();
+    }
+
+    private void giveUpAmbiguous(WalnutException cause) {
+        hangUp();
+        for (PendingBatch batch : pending.startAnewWithoutAmbiguous()) {
+            if (!batch.givenUp) {
+                WalnutException own = Errors.behind(log, cause, true);
+                completions.add(() -> batch.fail(own));
+            }
+        }
+    }
+
+    private void restartInNewEpoch() {
+        hangUp();
+        pending.restartInNewEpoch();
+    }
+
+    /** Handles the end of a stream that this client did not end. */
+    private void handleStreamEnd(AppendCall from, WalnutException failed, String leaderAddress) {
+        if (from != stream) {
+            return;
+        }
+        if (!pending.hasInFlight()) {
+            stream = null;
+            cluster.transport().failed(from.endpoint());
+            cluster.router().failed(from.endpoint(), leaderAddress, failed);
+        } else if (failed.retryable() || Errors.isRefusal(failed)) {
+            sendAgain(from.endpoint(), failed, leaderAddress);
+        } else {
+            stream = null;
+            pending.takeBack(from.sent());
+            failAll(failed);
+        }
+        sendUnsent();
+    }
+
+    /** Ends the stream, and sends all unanswered batches again, after a pause if need be, to the node that leads then. */
+    private void sendAgain(String endpoint, WalnutException cause, String leaderAddress) {
+        hangUp();
+        failures.add(endpoint, cause, leaderAddress);
+        WalnutException refusal = retries.finalRefusal(endpoint, cause, leaderAddress);
+        if (refusal != null) {
+            failAll(pending.isFirstAmbiguous() ? Errors.afterUnknown(refusal) : refusal);
+            return;
+        }
+        long pauseMillis = retries.pauseMillisAfter(endpoint, cause, leaderAddress);
+        if (pauseMillis == 0) {
+            return;
+        }
+        pausing = true;
+        try {
+            pause = timer.schedule(this::pauseEnded, pauseMillis, TimeUnit.MILLISECONDS);
+        } catch (RejectedExecutionException e) {
+            stop(Errors.unavailable("log '" + log + "': the client was closed", e));
+        }
+    }
+
+    private void resumeAfterPause() {
+        if (!pausing || pause == null) {
+            return; // a search has found the leader, but so has this pipeline
+        }
+        pause.cancel(false);
+        pausing = false;
+        expire(deadline -> !deadline.leavesAnAttemptAfter(0));
+        sendUnsent();
+    }
+
+    /** Ends the stream. Its batches become unsent; only after the cancel is it certain whether they had left this client. */
+    private void hangUp() {
+        AppendCall open = stream;
+        stream = null;
+        if (open != null) {
+            open.cancel();
+            pending.takeBack(open.sent());
+        }
+    }
+
+    /** Breaks a stream that no longer answers, and fails batches whose deadline has passed. */
+    private void checkTimeouts() {
+        PendingBatch oldest = pending.head();
+        if (oldest != null
+                && cluster.clock().nanoTime() - oldest.sentAtNanos
+                        > cluster.attemptTimeout().toNanos()) {
+            AppendCall open = stream;
+            String endpoint = open == null ? "?" : open.endpoint();
+            sendAgain(endpoint, Errors.noAnswer(endpoint, true, cluster.attemptTimeout()), "");
+        }
+        expire(Deadline::passed);
+        sendUnsent();
+    }
+
+    private void expire(Predicate<Deadline> isOver) {
+        if (stream != null
+                && !stream.sent()
+                && pending.all().stream().anyMatch(batch -> !batch.givenUp && isOver.test(batch.deadline))) {
+            // A batch that is about to be reported as certainly not applied must not be sent later.
+            hangUp();
+        }
+        boolean awaited = false;
+        boolean removed = false;
+        boolean mayBeApplied = false;
+        for (PendingBatch batch : pending.all()) {
+            // A batch behind one of unknown outcome keeps its place and is sent again with it, so it may still be
+            // applied. Removing it would renumber the earlier batch, which the log would then not recognise as a
+            // duplicate.
+            mayBeApplied |= batch.givenUp || batch.ambiguous || pending.isInFlight(batch);
+            if (!batch.givenUp && isOver.test(batch.deadline)) {
+                WalnutException expired =
+                        Errors.deadline(mayBeApplied, failures, batch.deadline.of(), "append to log '" + log + "'");
+                if (afterFailure == AfterFailure.STOP) {
+                    stop(expired);
+                    return;
+                }
+                completions.add(() -> batch.fail(expired));
+                if (!mayBeApplied) {
+                    pending.remove(batch);
+                    removed = true;
+                    continue;
+                }
+                batch.givenUp = true;
+            }
+            awaited |= !batch.givenUp;
+        }
+        if (removed) {
+            restartInNewEpoch();
+            waitingForRoom.changed();
+        }
+        if (!awaited && pending.size() > 0) {
+            // No caller waits for any of them: forget them, so that no later batch depends on them.
+            hangUp();
+            pending.startAnew();
+            waitingForRoom.changed();
+        }
+    }
+
+    /** Fails all batches. Afterwards the pipeline takes new ones only if it continues after failures. */
+    private void failAll(WalnutException cause) {
+        stop(cause);
+        if (afterFailure == AfterFailure.CONTINUE) {
+            failure = null;
+        }
+    }
+
+    /** Fails the first batch with the cause and those behind it as a consequence; afterwards the pipeline takes no more. */
+    private void stop(WalnutException cause) {
+        failure = cause;
+        hangUp();
+        boolean first = true;
+        for (PendingBatch batch : pending.all()) {
+            WalnutException own = first && (cause.mayHaveBeenApplied() || !batch.ambiguous)
+                    ? cause
+                    : Errors.behind(log, cause, batch.ambiguous);
+            first = false;
+            if (!batch.givenUp) {
+                completions.add(() -> batch.fail(own));
+            }
+        }
+        pending.startAnew();
+        abandonProducer();
+        waitingForRoom.changed();
+    }
+
+    /** Ends the stream and fails all batches. Those that were sent have an unknown outcome. */
+    private void failPendingOnClose() {
+        hangUp();
+        if (pending.size() > 0) {
+            boolean ambiguous = pending.all().stream().anyMatch(batch -> batch.ambiguous);
+            String message = "log '" + log + "': the client was closed";
+            stop(ambiguous ? Errors.unknown(message, null) : Errors.unavailable(message, null));
+        }
+        abandonProducer();
+    }
+
+    /** Leaves the producer to the next appender of this log, which thereby settles the appends that may still arrive. */
+    private void abandonProducer() {
+        if (afterFailure == AfterFailure.STOP && !producerAbandoned && pending.isUnsettled() && !pending.isNamed()) {
+            producerAbandoned = true;
+            abandoned.add(log, pending.producer());
         }
     }
 }

@@ -33,6 +33,8 @@ import org.slf4j.LoggerFactory;
  * <p>An appender is thread-safe. Always close it: otherwise records may be lost, and failures go unnoticed.
  */
 public final class Appender implements AutoCloseable {
+    private static final int SMALLEST_BUFFER_BYTES = 256;
+
     private final AppendPipeline pipeline;
     private final AppenderOptions options;
     private final Consumer<Appended> onAcknowledged;
@@ -46,7 +48,14 @@ public final class Appender implements AutoCloseable {
     /** Threads that wait for room in flight. They also wake up when this appender ends. */
     private final WaitingLine waitingForRoom = new WaitingLine(lock);
 
-    private final Outbox outbox;
+    /** The batch that records are added to. */
+    private OpenBatch open = new OpenBatch(SMALLEST_BUFFER_BYTES);
+
+    /** The condition of the next batch that is sent. */
+    private AppendCondition condition;
+
+    /** Completes when the batch that was sent last, and thus every batch before it, has ended and its callbacks have run. */
+    private CompletableFuture<Appended> lastSent = CompletableFuture.completedFuture(null);
 
     /** True once a method of this appender has thrown the failure that stopped it. */
     private boolean failureSeen;
@@ -61,7 +70,7 @@ public final class Appender implements AutoCloseable {
         this.options = options;
         this.onAcknowledged = onAcknowledged;
         this.onClose = UnclosedAppender.watch(this, pipeline, onClose);
-        this.outbox = new Outbox(pipeline, options, this::answered);
+        this.condition = options.condition();
     }
 
     /**
@@ -78,8 +87,8 @@ public final class Appender implements AutoCloseable {
     public void add(Record record) {
         lockWithRoom(record.contentBytes());
         try {
-            outbox.open().encoder.add(record);
-            outbox.sendIfDue();
+            open.encoder.add(record);
+            sendIfDue();
         } finally {
             unlock();
         }
@@ -97,9 +106,9 @@ public final class Appender implements AutoCloseable {
     public CompletableFuture<Appended> addAsync(Record record) {
         lockWithRoom(record.contentBytes());
         try {
-            outbox.open().encoder.add(record);
-            CompletableFuture<Appended> acknowledged = outbox.open().acknowledgementOfLast();
-            outbox.sendIfDue();
+            open.encoder.add(record);
+            CompletableFuture<Appended> acknowledged = open.acknowledgementOfLast();
+            sendIfDue();
             return acknowledged;
         } finally {
             unlock();
@@ -117,8 +126,8 @@ public final class Appender implements AutoCloseable {
         int unused = Objects.checkFromIndexSize(from, length, source.length);
         lockWithRoom(length);
         try {
-            outbox.open().encoder.add(source, from, length);
-            outbox.sendIfDue();
+            open.encoder.add(source, from, length);
+            sendIfDue();
         } finally {
             unlock();
         }
@@ -143,8 +152,8 @@ public final class Appender implements AutoCloseable {
         lock.lock();
         try {
             while (true) {
-                awaitRoom(this::check, () -> outbox.sendIfRoom() && pipeline.takes(batch.encoder.size()));
-                CompletableFuture<Appended> future = outbox.offer(batch);
+                awaitRoom(this::check, () -> sendIfRoom() && pipeline.takes(batch.encoder.size()));
+                CompletableFuture<Appended> future = offer(batch);
                 if (future != null) {
                     return future;
                 }
@@ -163,8 +172,8 @@ public final class Appender implements AutoCloseable {
      * @throws IllegalStateException if this appender or its client is closed
      */
     public void flush() {
-        OpenBatch added = locked(outbox::open);
-        awaitAcknowledged(this::check, () -> outbox.open() != added || outbox.sendIfRoom(), true);
+        OpenBatch added = locked(() -> open);
+        awaitAcknowledged(this::check, () -> open != added || sendIfRoom(), true);
     }
 
     /**
@@ -179,7 +188,7 @@ public final class Appender implements AutoCloseable {
         lock.lock();
         try {
             awaitRoom(check, sent);
-            last = outbox.lastSent();
+            last = lastSent;
         } finally {
             unlock();
         }
@@ -203,7 +212,7 @@ public final class Appender implements AutoCloseable {
             WalnutException failure = pipeline.failure();
             return !abandoned
                     && pipeline.isIdle()
-                    && (failure != null || outbox.open().encoder.count() == 0)
+                    && (failure != null || open.encoder.count() == 0)
                     && (failure == null || !failure.mayHaveBeenApplied());
         });
     }
@@ -246,11 +255,11 @@ public final class Appender implements AutoCloseable {
         try {
             awaitAcknowledged(
                     () -> {
-                        if (outbox.open().encoder.count() > 0 && pipeline.isClosed() && pipeline.failure() == null) {
+                        if (open.encoder.count() > 0 && pipeline.isClosed() && pipeline.failure() == null) {
                             throw ended();
                         }
                     },
-                    () -> pipeline.failure() != null || outbox.sendIfRoom(),
+                    () -> pipeline.failure() != null || sendIfRoom(),
                     false);
         } finally {
             end();
@@ -287,7 +296,14 @@ public final class Appender implements AutoCloseable {
 
     /** Fails the records of the open batch, which will never be sent. */
     private void failOpen(WalnutException cause) {
-        locked(outbox::replaceOpen).ended(null, cause);
+        locked(this::replaceOpen).ended(null, cause);
+    }
+
+    /** Begins another batch, and returns the one that was open. */
+    private OpenBatch replaceOpen() {
+        OpenBatch before = open;
+        open = new OpenBatch(SMALLEST_BUFFER_BYTES);
+        return before;
     }
 
     private <T> T locked(Supplier<T> action) {
@@ -331,8 +347,8 @@ public final class Appender implements AutoCloseable {
         lock.lock();
         try {
             check();
-            if (!waitingForRoom.isEmpty() || !outbox.open().hasRoom(bytes, options)) {
-                awaitRoom(this::check, () -> outbox.open().hasRoom(bytes, options) || outbox.sendIfRoom());
+            if (!waitingForRoom.isEmpty() || !open.hasRoom(bytes, options)) {
+                awaitRoom(this::check, () -> open.hasRoom(bytes, options) || sendIfRoom());
             }
         } catch (RuntimeException | Error e) {
             lock.unlock();
@@ -343,7 +359,7 @@ public final class Appender implements AutoCloseable {
     private void unlock() {
         // If the client was closed with nothing in flight, no answer will end the open batch. Nothing is added to it
         // any more, but it stays in place, so that close() still reports its records.
-        OpenBatch unsent = pipeline.isClosed() && pipeline.failure() == null ? outbox.open() : null;
+        OpenBatch unsent = pipeline.isClosed() && pipeline.failure() == null ? open : null;
         lock.unlock();
         pipeline.runCompletions();
         if (unsent != null) {
@@ -373,6 +389,50 @@ public final class Appender implements AutoCloseable {
         waitingForRoom.changed();
     }
 
+    /** Sends the open batch if waiting for another record would only delay it. */
+    private void sendIfDue() {
+        long lingerNanos = open.lingerNanos(options, pipeline.clock());
+        if (open.isFull(options) || (lingerNanos <= 0 && pipeline.isIdle())) {
+            boolean unused = sendIfRoom();
+        } else if (lingerNanos > 0) {
+            pipeline.setAlarm(lingerNanos, () -> answered(null));
+        }
+    }
+
+    /** Sends the open batch if there is room for it. Returns whether the open batch is then empty. */
+    private boolean sendIfRoom() {
+        OpenBatch full = open;
+        int size = full.encoder.size();
+        if (full.encoder.count() == 0) {
+            return true;
+        }
+        if (!pipeline.takes(size) || offer(full) == null) {
+            return false;
+        }
+        // A buffer for a full batch would be wasteful if only single records are added, so the last batch is the guide.
+        open = new OpenBatch(Math.max(SMALLEST_BUFFER_BYTES, size + size / 8));
+        return true;
+    }
+
+    /** Hands a batch to the pipeline. Returns null if that does not take it. */
+    private @Nullable CompletableFuture<Appended> offer(OpenBatch full) {
+        PendingBatch batch = new PendingBatch(full.encoder.finish(), condition, pipeline.newDeadline());
+        // Attached before the batch is sent. If the batch had already ended, this function would run here, with the
+        // lock held.
+        CompletableFuture<Appended> future = batch.future.whenComplete((appended, failure) -> {
+            full.ended(appended, failure);
+            answered(appended);
+        });
+        if (!pipeline.offer(batch)) {
+            return null;
+        }
+        lastSent = future;
+        condition = condition.after(batch.batch.getCount());
+        // A copy, because a caller may complete or cancel it, which must not affect the threads that wait for lastSent.
+        return future.copy();
+    }
+
+    /** Called without the lock when a batch has ended. The argument is null if it failed, or if a linger is over. */
     private void answered(@Nullable Appended appended) {
         try {
             if (appended != null) {
@@ -386,7 +446,7 @@ public final class Appender implements AutoCloseable {
         } finally {
             lock.lock();
             try {
-                outbox.sendIfDue();
+                sendIfDue();
                 waitingForRoom.changed();
             } finally {
                 unlock();

@@ -1,6 +1,6 @@
 package io.walnut.client;
 
-import io.walnut.client.ProducerSession.AfterFailure;
+import io.walnut.client.AppendPipeline.AfterFailure;
 import io.walnut.protocol.v1.EncodedBatch;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.walnut.client.FakeCluster.Fault;
-import io.walnut.client.ProducerSession.AfterFailure;
+import io.walnut.client.AppendPipeline.AfterFailure;
 import io.walnut.protocol.v1.EncodedBatch;
 import java.time.Duration;
 import java.util.List;
