@@ -83,7 +83,7 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
             token = Objects.requireNonNullElse(source.get(), "").strip();
         } catch (RuntimeException | Error e) {
             // Worth a retry: the service that issues tokens may be back in a moment.
-            call.fail(Status.UNAVAILABLE.withCause(Errors.unavailable(
+            call.fail(Status.UNAVAILABLE.withCause(ClientErrors.unavailable(
                     "the supplier of this client's access token threw "
                             + e.getClass().getName(),
                     e)));
@@ -94,7 +94,7 @@ final class AccessToken extends CallCredentials implements ClientInterceptor {
             headers.put(HEADER, "Bearer " + token);
             call.apply(headers);
         } else {
-            call.fail(Status.UNAUTHENTICATED.withCause(Errors.unauthenticated(
+            call.fail(Status.UNAUTHENTICATED.withCause(ClientErrors.unauthenticated(
                     "this client did not send its access token, which is malformed; " + EXPECTED, null)));
         }
     }

@@ -4,10 +4,10 @@ import io.grpc.MethodDescriptor;
 
 /** Makes the unary calls of the Protobuf package {@code walnut.admin.v1}, with which operators run a cluster. Thread-safe. */
 public final class Admin {
-    private final Caller caller;
+    private final RetryingCaller caller;
 
     Admin(ClusterAccess cluster) {
-        this.caller = new Caller(cluster);
+        this.caller = new RetryingCaller(cluster);
     }
 
     /** Makes a call that is safe to repeat. Finds the leader if the call needs it, and retries until the client's deadline. */

@@ -42,11 +42,11 @@ final class AdminCalls {
     private static final int LIST_PAGE = 1_000;
 
     private final ClusterAccess cluster;
-    private final Caller caller;
+    private final RetryingCaller caller;
 
     AdminCalls(ClusterAccess cluster) {
         this.cluster = cluster;
-        this.caller = new Caller(cluster);
+        this.caller = new RetryingCaller(cluster);
     }
 
     LogInfo create(String log, LogSettings settings, boolean ifAbsent) {
@@ -92,7 +92,7 @@ final class AdminCalls {
                 .build();
         DescribeLogResponse answer = caller.call(LogServiceGrpc.getDescribeLogMethod(), request);
         if (!answer.hasDetails()) {
-            throw Errors.oldNode();
+            throw ClientErrors.oldNode();
         }
         return LogDetails.of(answer.getLog(), answer.getDetails());
     }
@@ -115,14 +115,14 @@ final class AdminCalls {
                 .setLogId(describe(log, end).id())
                 .build();
         // A compaction can take longer than an attempt usually may.
-        Caller patient = new Caller(cluster.withAttemptTimeout(cluster.deadline()));
+        RetryingCaller patient = new RetryingCaller(cluster.withAttemptTimeout(cluster.deadline()));
         CompactLogResponse answer = patient.call(LogServiceGrpc.getCompactLogMethod(), request, end);
         return LogDetails.of(answer.getLog(), answer.getDetails());
     }
 
     LogInfo fence(String log, long writerEpoch) {
         if (writerEpoch < 1) {
-            throw Errors.invalid("the writer epoch is " + writerEpoch + "; expected 1 or more");
+            throw ClientErrors.invalid("the writer epoch is " + writerEpoch + "; expected 1 or more");
         }
         Deadline end = cluster.newDeadline();
         FenceLogRequest request = FenceLogRequest.newBuilder()
@@ -218,7 +218,7 @@ final class AdminCalls {
 
     LogInfo trim(String log, long beforeOffset) {
         if (beforeOffset < 0) {
-            throw Errors.invalid("offset is " + beforeOffset + "; expected 0 or more");
+            throw ClientErrors.invalid("offset is " + beforeOffset + "; expected 0 or more");
         }
         Deadline end = cluster.newDeadline();
         TrimLogRequest request = TrimLogRequest.newBuilder()

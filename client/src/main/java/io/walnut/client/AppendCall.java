@@ -101,7 +101,7 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
         Metadata trailers = failed instanceof StatusRuntimeException e
                 ? e.getTrailers()
                 : failed instanceof StatusException e ? e.getTrailers() : null;
-        ErrorDetail detail = trailers == null ? null : trailers.get(Errors.TRAILER);
+        ErrorDetail detail = trailers == null ? null : trailers.get(ClientErrors.TRAILER);
         WalnutException failure = cluster.transport()
                 .failure(
                         status,
@@ -110,12 +110,12 @@ final class AppendCall implements ClientResponseObserver<AppendRequest, AppendSt
                         endpoint,
                         cluster.router().knowsNoneBut(endpoint));
         // A node that refuses the caller has answered every request that it applied.
-        refused = (detail == null || Errors.isRefusal(failure)) && !failure.mayHaveBeenApplied();
+        refused = (detail == null || ClientErrors.isRefusal(failure)) && !failure.mayHaveBeenApplied();
         listener.ended(this, failure, detail == null ? "" : detail.getLeaderAddress());
     }
 
     @Override
     public void onCompleted() {
-        listener.ended(this, Errors.unknown(endpoint + " ended the stream", null), "");
+        listener.ended(this, ClientErrors.unknown(endpoint + " ended the stream", null), "");
     }
 }

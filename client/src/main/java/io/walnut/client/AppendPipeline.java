@@ -53,7 +53,7 @@ final class AppendPipeline implements AppendCall.Listener {
 
     // Guarded by the lock.
     private final PendingBatches pending;
-    private final WaitingLine waitingForRoom = new WaitingLine(lock);
+    private final WaitQueue waiters = new WaitQueue(lock);
     private final Completions completions = new Completions(lock);
     private final NodeFailures failures = new NodeFailures();
     private final RetrySchedule retries;
@@ -89,19 +89,19 @@ final class AppendPipeline implements AppendCall.Listener {
     }
 
     /**
-     * Takes a batch. Blocks until there is room for it in flight.
+     * Takes a batch. Blocks until there is capacity for it.
      *
-     * @param batch its deadline includes the wait for room, and may be earlier than that of a batch before it
+     * @param batch its deadline includes the wait for capacity, and may be earlier than that of a batch before it
      * @return false if the pipeline has been closed
-     * @throws WalnutException the failure that has stopped this pipeline; Overloaded if there was no room by the deadline;
+     * @throws WalnutException the failure that has stopped this pipeline; Overloaded if there was no capacity by the deadline;
      *     Interrupted if the thread was interrupted while it waited
      */
     boolean submit(PendingBatch batch) {
         lock.lock();
         try {
             int bytes = batch.bytes();
-            if (!waitingForRoom.isEmpty() || !needsNoWait(bytes)) {
-                awaitRoom(waitingForRoom, () -> needsNoWait(bytes), batch.deadline);
+            if (!waiters.isEmpty() || !needsNoWait(bytes)) {
+                awaitCapacity(waiters, () -> needsNoWait(bytes), batch.deadline);
             }
             if (closed) {
                 return false;
@@ -114,7 +114,7 @@ final class AppendPipeline implements AppendCall.Listener {
             return true;
         } finally {
             if (needsNoWait(0)) {
-                waitingForRoom.changed();
+                waiters.changed();
             }
             lock.unlock();
             completions.run();
@@ -122,14 +122,14 @@ final class AppendPipeline implements AppendCall.Listener {
     }
 
     private boolean needsNoWait(int bytes) {
-        return failure != null || closed || hasRoom(bytes);
+        return failure != null || closed || hasCapacity(bytes);
     }
 
     /**
-     * Takes a batch if there is room for it now. Neither blocks nor completes any future, so the caller may hold a lock. After
+     * Takes a batch if there is capacity for it now. Neither blocks nor completes any future, so the caller may hold a lock. After
      * releasing it, the caller must call {@link #runCompletions}.
      *
-     * @return false if there is no room, or if this pipeline takes no more batches
+     * @return false if there is no capacity, or if this pipeline takes no more batches
      */
     boolean offer(PendingBatch batch) {
         lock.lock();
@@ -149,7 +149,7 @@ final class AppendPipeline implements AppendCall.Listener {
     boolean takes(int bytes) {
         lock.lock();
         try {
-            return failure == null && !closed && hasRoom(bytes);
+            return failure == null && !closed && hasCapacity(bytes);
         } finally {
             lock.unlock();
         }
@@ -160,32 +160,32 @@ final class AppendPipeline implements AppendCall.Listener {
         completions.run();
     }
 
-    private boolean hasRoom(int bytes) {
+    private boolean hasCapacity(int bytes) {
         int size = pending.size();
         return size == 0
                 || (size < options.maxBatchesInFlight() && pending.bytes() + bytes <= options.maxBytesInFlight());
     }
 
     /**
-     * Waits in a line until it is this thread's turn and {@code ready} returns true. The caller must hold the lock of the line.
+     * Waits in a queue until it is this thread's turn and {@code ready} returns true. The caller must hold the lock of the queue.
      *
      * @throws WalnutException Overloaded at the deadline; Interrupted if the thread is interrupted
      */
-    void awaitRoom(WaitingLine line, BooleanSupplier ready, Deadline end) {
+    void awaitCapacity(WaitQueue queue, BooleanSupplier ready, Deadline end) {
         try {
-            if (!line.await(ready, end)) {
-                throw noRoom();
+            if (!queue.await(ready, end)) {
+                throw overloaded();
             }
         } catch (InterruptedException e) {
-            throw Errors.interrupted("log '" + log + "': waiting for room in flight", false, e);
+            throw ClientErrors.interrupted("log '" + log + "': waiting for appends in flight to complete", false, e);
         }
     }
 
-    private WalnutException noRoom() {
+    private WalnutException overloaded() {
         lock.lock();
         try {
-            return Errors.overloaded("log '" + log + "': " + pending.size() + " batches with " + pending.bytes()
-                    + " bytes are in flight; no room within the deadline");
+            return ClientErrors.overloaded("log '" + log + "': " + pending.size() + " batches with " + pending.bytes()
+                    + " bytes are in flight; no capacity within the deadline");
         } finally {
             lock.unlock();
         }
@@ -211,7 +211,7 @@ final class AppendPipeline implements AppendCall.Listener {
         if (failed == null || !pending.isUnsettled()) {
             return pending.acknowledgedRecords();
         }
-        return pending.acknowledgedRecords() + new Attempts(log, failed).resolve(cluster, newDeadline());
+        return pending.acknowledgedRecords() + new AppendAttempts(log, failed).resolve(cluster, newDeadline());
     }
 
     String log() {
@@ -239,7 +239,7 @@ final class AppendPipeline implements AppendCall.Listener {
         try {
             clock().get(batch);
         } catch (InterruptedException e) {
-            throw Errors.interrupted("log '" + log + "': waiting for what is in flight", true, e);
+            throw ClientErrors.interrupted("log '" + log + "': waiting for what is in flight", true, e);
         } catch (ExecutionException e) {
             // The batch has ended, which is all that matters here.
         }
@@ -250,16 +250,16 @@ final class AppendPipeline implements AppendCall.Listener {
         locked(() -> {
             closed = true;
             failPendingOnClose();
-            waitingForRoom.changed();
+            waiters.changed();
         });
-        ring();
+        runAlarm();
     }
 
     /** Runs an action after a time, or when this pipeline is closed. Has no effect while an earlier alarm is set. */
     void setAlarm(long nanos, Runnable action) {
         if (!closed && alarm.compareAndSet(null, action)) {
             try {
-                ScheduledFuture<?> unused = timer.schedule(this::ring, nanos, TimeUnit.NANOSECONDS);
+                ScheduledFuture<?> unused = timer.schedule(this::runAlarm, nanos, TimeUnit.NANOSECONDS);
             } catch (RejectedExecutionException e) {
                 // The client is being closed, and this pipeline with it.
             }
@@ -270,7 +270,7 @@ final class AppendPipeline implements AppendCall.Listener {
         return alarm.get() != null;
     }
 
-    private void ring() {
+    private void runAlarm() {
         Runnable action = alarm.getAndSet(null);
         if (action != null) {
             action.run();
@@ -286,12 +286,12 @@ final class AppendPipeline implements AppendCall.Listener {
     boolean closeIfIdle(long idleNanos, Consumer<PendingBatches> onClosed) {
         lock.lock();
         try {
-            if (pending.isUnsettled() || pending.emptyForNanos() < idleNanos || !waitingForRoom.isEmpty()) {
+            if (pending.isUnsettled() || pending.emptyForNanos() < idleNanos || !waiters.isEmpty()) {
                 return false;
             }
             onClosed.accept(pending);
             closed = true;
-            hangUp();
+            cancelStream();
             return true;
         } finally {
             lock.unlock();
@@ -354,7 +354,7 @@ final class AppendPipeline implements AppendCall.Listener {
             sendUnsentTo(target);
         } catch (RuntimeException | Error e) {
             // If it were thrown on, it would end the timer task that enforces the deadlines.
-            sendAgain(target, Errors.unavailable(target + ": " + e.getMessage(), e), "");
+            sendAgain(target, ClientErrors.unavailable(target + ": " + e.getMessage(), e), "");
         }
     }
 
@@ -382,7 +382,7 @@ final class AppendPipeline implements AppendCall.Listener {
         if (head == null) {
             sendAgain(
                     from.endpoint(),
-                    Errors.internal(from.endpoint() + ": sent an answer that belongs to no request", null),
+                    ClientErrors.internal(from.endpoint() + ": sent an answer that belongs to no request", null),
                     "");
             return;
         }
@@ -398,7 +398,7 @@ final class AppendPipeline implements AppendCall.Listener {
         if (ok.getNextOffset() - ok.getFirstOffset() != head.batch.getCount()) {
             String message = from.endpoint() + ": acknowledged offsets " + ok.getFirstOffset() + " to "
                     + ok.getNextOffset() + " for a batch of " + head.batch.getCount() + " records";
-            sendAgain(from.endpoint(), Errors.unknown(message, null), "");
+            sendAgain(from.endpoint(), ClientErrors.unknown(message, null), "");
             return;
         }
         cluster.router().leads(from.endpoint());
@@ -408,7 +408,7 @@ final class AppendPipeline implements AppendCall.Listener {
         pending.sawEnd(ok.getNextOffset());
         pending.acknowledgeHead();
         completions.add(() -> head.future.complete(appended));
-        waitingForRoom.changed();
+        waiters.changed();
     }
 
     /**
@@ -428,10 +428,10 @@ final class AppendPipeline implements AppendCall.Listener {
      * </ul>
      */
     private void refused(AppendCall from, PendingBatch head, ErrorDetail detail) {
-        WalnutException refusal = Errors.of(detail);
+        WalnutException refusal = ClientErrors.of(detail);
         boolean mayBeApplied = head.ambiguous || refusal.mayHaveBeenApplied();
         if (refusal.retryable()) {
-            hangUp();
+            cancelStream();
             // Breaking the stream made all batches in flight ambiguous, but this one has been answered.
             head.ambiguous = mayBeApplied;
             sendAgain(from.endpoint(), refusal, detail.getLeaderAddress());
@@ -449,7 +449,7 @@ final class AppendPipeline implements AppendCall.Listener {
             restartInNewEpoch();
             return;
         }
-        WalnutException failed = mayBeApplied ? Errors.afterUnknown(refusal) : refusal;
+        WalnutException failed = mayBeApplied ? ClientErrors.afterUnknown(refusal) : refusal;
         pending.refuseHead(mayBeApplied);
         if (afterFailure == AfterFailure.STOP) {
             completions.add(() -> head.fail(failed));
@@ -464,21 +464,21 @@ final class AppendPipeline implements AppendCall.Listener {
         } else {
             restartInNewEpoch();
         }
-        waitingForRoom.changed();
+        waiters.changed();
     }
 
     private void giveUpAmbiguous(WalnutException cause) {
-        hangUp();
+        cancelStream();
         for (PendingBatch batch : pending.startAnewWithoutAmbiguous()) {
             if (!batch.givenUp) {
-                WalnutException own = Errors.behind(log, cause, true);
+                WalnutException own = ClientErrors.behind(log, cause, true);
                 completions.add(() -> batch.fail(own));
             }
         }
     }
 
     private void restartInNewEpoch() {
-        hangUp();
+        cancelStream();
         pending.restartInNewEpoch();
     }
 
@@ -491,7 +491,7 @@ final class AppendPipeline implements AppendCall.Listener {
             stream = null;
             cluster.transport().failed(from.endpoint());
             cluster.router().failed(from.endpoint(), leaderAddress, failed);
-        } else if (failed.retryable() || Errors.isRefusal(failed)) {
+        } else if (failed.retryable() || ClientErrors.isRefusal(failed)) {
             sendAgain(from.endpoint(), failed, leaderAddress);
         } else {
             stream = null;
@@ -503,11 +503,11 @@ final class AppendPipeline implements AppendCall.Listener {
 
     /** Ends the stream, and sends all unanswered batches again, after a pause if need be, to the node that leads then. */
     private void sendAgain(String endpoint, WalnutException cause, String leaderAddress) {
-        hangUp();
+        cancelStream();
         failures.add(endpoint, cause, leaderAddress);
         WalnutException refusal = retries.finalRefusal(endpoint, cause, leaderAddress);
         if (refusal != null) {
-            failAll(pending.isFirstAmbiguous() ? Errors.afterUnknown(refusal) : refusal);
+            failAll(pending.isFirstAmbiguous() ? ClientErrors.afterUnknown(refusal) : refusal);
             return;
         }
         long pauseMillis = retries.pauseMillisAfter(endpoint, cause, leaderAddress);
@@ -518,7 +518,7 @@ final class AppendPipeline implements AppendCall.Listener {
         try {
             pause = timer.schedule(this::pauseEnded, pauseMillis, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
-            stop(Errors.unavailable("log '" + log + "': the client was closed", e));
+            stop(ClientErrors.unavailable("log '" + log + "': the client was closed", e));
         }
     }
 
@@ -533,7 +533,7 @@ final class AppendPipeline implements AppendCall.Listener {
     }
 
     /** Ends the stream. Its batches become unsent; only after the cancel is it certain whether they had left this client. */
-    private void hangUp() {
+    private void cancelStream() {
         AppendCall open = stream;
         stream = null;
         if (open != null) {
@@ -550,7 +550,7 @@ final class AppendPipeline implements AppendCall.Listener {
                         > cluster.attemptTimeout().toNanos()) {
             AppendCall open = stream;
             String endpoint = open == null ? "?" : open.endpoint();
-            sendAgain(endpoint, Errors.noAnswer(endpoint, true, cluster.attemptTimeout()), "");
+            sendAgain(endpoint, ClientErrors.noAnswer(endpoint, true, cluster.attemptTimeout()), "");
         }
         expire(Deadline::passed);
         sendUnsent();
@@ -561,7 +561,7 @@ final class AppendPipeline implements AppendCall.Listener {
                 && !stream.sent()
                 && pending.all().stream().anyMatch(batch -> !batch.givenUp && isOver.test(batch.deadline))) {
             // A batch that is about to be reported as certainly not applied must not be sent later.
-            hangUp();
+            cancelStream();
         }
         boolean awaited = false;
         boolean removed = false;
@@ -572,8 +572,8 @@ final class AppendPipeline implements AppendCall.Listener {
             // duplicate.
             mayBeApplied |= batch.givenUp || batch.ambiguous || pending.isInFlight(batch);
             if (!batch.givenUp && isOver.test(batch.deadline)) {
-                WalnutException expired =
-                        Errors.deadline(mayBeApplied, failures, batch.deadline.of(), "append to log '" + log + "'");
+                WalnutException expired = ClientErrors.deadline(
+                        mayBeApplied, failures, batch.deadline.of(), "append to log '" + log + "'");
                 if (afterFailure == AfterFailure.STOP) {
                     stop(expired);
                     return;
@@ -590,13 +590,13 @@ final class AppendPipeline implements AppendCall.Listener {
         }
         if (removed) {
             restartInNewEpoch();
-            waitingForRoom.changed();
+            waiters.changed();
         }
         if (!awaited && pending.size() > 0) {
             // No caller waits for any of them: forget them, so that no later batch depends on them.
-            hangUp();
+            cancelStream();
             pending.startAnew();
-            waitingForRoom.changed();
+            waiters.changed();
         }
     }
 
@@ -611,12 +611,12 @@ final class AppendPipeline implements AppendCall.Listener {
     /** Fails the first batch with the cause and those behind it as a consequence; afterwards the pipeline takes no more. */
     private void stop(WalnutException cause) {
         failure = cause;
-        hangUp();
+        cancelStream();
         boolean first = true;
         for (PendingBatch batch : pending.all()) {
             WalnutException own = first && (cause.mayHaveBeenApplied() || !batch.ambiguous)
                     ? cause
-                    : Errors.behind(log, cause, batch.ambiguous);
+                    : ClientErrors.behind(log, cause, batch.ambiguous);
             first = false;
             if (!batch.givenUp) {
                 completions.add(() -> batch.fail(own));
@@ -624,16 +624,16 @@ final class AppendPipeline implements AppendCall.Listener {
         }
         pending.startAnew();
         abandonProducer();
-        waitingForRoom.changed();
+        waiters.changed();
     }
 
     /** Ends the stream and fails all batches. Those that were sent have an unknown outcome. */
     private void failPendingOnClose() {
-        hangUp();
+        cancelStream();
         if (pending.size() > 0) {
             boolean ambiguous = pending.all().stream().anyMatch(batch -> batch.ambiguous);
             String message = "log '" + log + "': the client was closed";
-            stop(ambiguous ? Errors.unknown(message, null) : Errors.unavailable(message, null));
+            stop(ambiguous ? ClientErrors.unknown(message, null) : ClientErrors.unavailable(message, null));
         }
         abandonProducer();
     }

@@ -45,8 +45,8 @@ public final class Appender implements AutoCloseable {
 
     // Guarded by the lock, which is never held while a thread waits or a caller's function runs.
 
-    /** Threads that wait for room in flight. They also wake up when this appender ends. */
-    private final WaitingLine waitingForRoom = new WaitingLine(lock);
+    /** Threads that wait for capacity. They also wake up when this appender ends. */
+    private final WaitQueue waiters = new WaitQueue(lock);
 
     /** The batch that records are added to. */
     private OpenBatch open = new OpenBatch(SMALLEST_BUFFER_BYTES);
@@ -80,12 +80,12 @@ public final class Appender implements AutoCloseable {
      *
      * @throws WalnutException the failure that has stopped this appender
      * @throws WalnutException.RecordTooLarge if no cluster accepts a record of this size. The appender remains usable
-     * @throws WalnutException.Overloaded if there was no room by the deadline of the client. The appender remains usable
+     * @throws WalnutException.Overloaded if there was no capacity by the deadline of the client. The appender remains usable
      * @throws WalnutException.Interrupted if the thread is interrupted and would have to wait. The appender remains usable
      * @throws IllegalStateException if this appender or its client is closed
      */
     public void add(Record record) {
-        lockWithRoom(record.contentBytes());
+        lockWithCapacity(record.contentBytes());
         try {
             open.encoder.add(record);
             sendIfDue();
@@ -104,7 +104,7 @@ public final class Appender implements AutoCloseable {
      * @throws IllegalStateException if this appender or its client is closed
      */
     public CompletableFuture<Appended> addAsync(Record record) {
-        lockWithRoom(record.contentBytes());
+        lockWithCapacity(record.contentBytes());
         try {
             open.encoder.add(record);
             CompletableFuture<Appended> acknowledged = open.acknowledgementOfLast();
@@ -124,7 +124,7 @@ public final class Appender implements AutoCloseable {
     public void add(byte[] source, int from, int length) {
         // First, because a failure while the record is being encoded would leave a part of it in the batch.
         int unused = Objects.checkFromIndexSize(from, length, source.length);
-        lockWithRoom(length);
+        lockWithCapacity(length);
         try {
             open.encoder.add(source, from, length);
             sendIfDue();
@@ -144,7 +144,7 @@ public final class Appender implements AutoCloseable {
      */
     public CompletableFuture<Appended> append(Record... records) {
         if (records.length == 0) {
-            throw Errors.invalid("a batch must have at least one record");
+            throw ClientErrors.invalid("a batch must have at least one record");
         }
         OpenBatch batch = new OpenBatch(64);
         Arrays.stream(records).forEach(batch.encoder::add);
@@ -152,7 +152,7 @@ public final class Appender implements AutoCloseable {
         lock.lock();
         try {
             while (true) {
-                awaitRoom(this::check, () -> sendIfRoom() && pipeline.takes(batch.encoder.size()));
+                awaitCapacity(this::check, () -> trySend() && pipeline.takes(batch.encoder.size()));
                 CompletableFuture<Appended> future = offer(batch);
                 if (future != null) {
                     return future;
@@ -173,21 +173,21 @@ public final class Appender implements AutoCloseable {
      */
     public void flush() {
         OpenBatch added = locked(() -> open);
-        awaitAcknowledged(this::check, () -> open != added || sendIfRoom(), true);
+        awaitAcknowledged(this::check, () -> open != added || trySend(), true);
     }
 
     /**
      * Waits until the open batch has been sent, and until everything that was sent has ended.
      *
-     * @param check as in {@link #awaitRoom}
-     * @param sent sends the open batch if there is room, and returns whether that is done
+     * @param check as in {@link #awaitCapacity}
+     * @param sent sends the open batch if there is capacity, and returns whether that is done
      * @param failAgain whether to throw the failure of this appender even if a method has already thrown it
      */
     private void awaitAcknowledged(Runnable check, BooleanSupplier sent, boolean failAgain) {
         CompletableFuture<Appended> last;
         lock.lock();
         try {
-            awaitRoom(check, sent);
+            awaitCapacity(check, sent);
             last = lastSent;
         } finally {
             unlock();
@@ -248,7 +248,7 @@ public final class Appender implements AutoCloseable {
             }
             closed = true;
             // Threads that still wait to add something now fail.
-            waitingForRoom.changed();
+            waiters.changed();
         } finally {
             unlock();
         }
@@ -259,7 +259,7 @@ public final class Appender implements AutoCloseable {
                             throw ended();
                         }
                     },
-                    () -> pipeline.failure() != null || sendIfRoom(),
+                    () -> pipeline.failure() != null || trySend(),
                     false);
         } finally {
             end();
@@ -272,7 +272,7 @@ public final class Appender implements AutoCloseable {
         try {
             closed = true;
             abandoned |= !pipeline.isIdle();
-            waitingForRoom.changed();
+            waiters.changed();
         } finally {
             unlock();
         }
@@ -291,7 +291,7 @@ public final class Appender implements AutoCloseable {
     private void end() {
         pipeline.close();
         onClose.run();
-        failOpen(Errors.unavailable("the appender was closed before the record was sent", null));
+        failOpen(ClientErrors.unavailable("the appender was closed before the record was sent", null));
     }
 
     /** Fails the records of the open batch, which will never be sent. */
@@ -338,17 +338,17 @@ public final class Appender implements AutoCloseable {
     }
 
     /**
-     * Takes the lock as soon as there is room in the open batch for a record of this size. If that fails, nothing has been added.
+     * Takes the lock as soon as there is capacity in the open batch for a record of this size. If that fails, nothing has been added.
      *
      * <p>A record that would make the open batch too large goes into the next one. So if the cluster refuses it for its size, the
      * smaller records before it are not refused with it.
      */
-    private void lockWithRoom(long bytes) {
+    private void lockWithCapacity(long bytes) {
         lock.lock();
         try {
             check();
-            if (!waitingForRoom.isEmpty() || !open.hasRoom(bytes, options)) {
-                awaitRoom(this::check, () -> open.hasRoom(bytes, options) || sendIfRoom());
+            if (!waiters.isEmpty() || !open.hasCapacity(bytes, options)) {
+                awaitCapacity(this::check, () -> open.hasCapacity(bytes, options) || trySend());
             }
         } catch (RuntimeException | Error e) {
             lock.unlock();
@@ -363,7 +363,7 @@ public final class Appender implements AutoCloseable {
         lock.unlock();
         pipeline.runCompletions();
         if (unsent != null) {
-            unsent.ended(null, Errors.unavailable("the client was closed before the record was sent", null));
+            unsent.ended(null, ClientErrors.unavailable("the client was closed before the record was sent", null));
         }
     }
 
@@ -373,34 +373,34 @@ public final class Appender implements AutoCloseable {
      *
      * @param check called before {@code done}; throws if there is no point in waiting any longer
      */
-    private void awaitRoom(Runnable check, BooleanSupplier done) {
+    private void awaitCapacity(Runnable check, BooleanSupplier done) {
         BooleanSupplier ready = () -> {
             do {
                 check.run();
                 if (done.getAsBoolean()) {
                     return true;
                 }
-                // With nothing in flight, no answer would end the wait. Now there is room, or check() throws the
+                // With nothing in flight, no answer would end the wait. Now there is capacity, or check() throws the
                 // reason.
             } while (pipeline.isIdle());
             return false;
         };
-        pipeline.awaitRoom(waitingForRoom, ready, pipeline.newDeadline());
-        waitingForRoom.changed();
+        pipeline.awaitCapacity(waiters, ready, pipeline.newDeadline());
+        waiters.changed();
     }
 
     /** Sends the open batch if waiting for another record would only delay it. */
     private void sendIfDue() {
         long lingerNanos = open.lingerNanos(options, pipeline.clock());
         if (open.isFull(options) || (lingerNanos <= 0 && pipeline.isIdle())) {
-            boolean unused = sendIfRoom();
+            boolean unused = trySend();
         } else if (lingerNanos > 0) {
             pipeline.setAlarm(lingerNanos, () -> answered(null));
         }
     }
 
-    /** Sends the open batch if there is room for it. Returns whether the open batch is then empty. */
-    private boolean sendIfRoom() {
+    /** Sends the open batch if there is capacity for it. Returns whether the open batch is then empty. */
+    private boolean trySend() {
         OpenBatch full = open;
         int size = full.encoder.size();
         if (full.encoder.count() == 0) {
@@ -447,13 +447,13 @@ public final class Appender implements AutoCloseable {
             lock.lock();
             try {
                 sendIfDue();
-                waitingForRoom.changed();
+                waiters.changed();
             } finally {
                 unlock();
             }
             WalnutException failure = pipeline.failure();
             if (failure != null) {
-                failOpen(Errors.unavailable("an earlier batch failed: " + failure.getMessage(), failure));
+                failOpen(ClientErrors.unavailable("an earlier batch failed: " + failure.getMessage(), failure));
             }
         }
     }

@@ -19,7 +19,7 @@ final class AsyncCalls {
             10,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(MAX_WAITING),
-            Threads.daemons("walnut-client-call"));
+            ClientThreads.daemons("walnut-client-call"));
 
     AsyncCalls(ClusterAccess cluster) {
         this.cluster = cluster;
@@ -53,7 +53,7 @@ final class AsyncCalls {
     }
 
     private static WalnutException tooMany(String found) {
-        return Errors.overloaded(found + ": a client runs " + MAX_RUNNING
+        return ClientErrors.overloaded(found + ": a client runs " + MAX_RUNNING
                 + " asynchronous calls at a time; wait for earlier ones before you make more");
     }
 

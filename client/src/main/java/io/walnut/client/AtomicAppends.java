@@ -24,13 +24,13 @@ final class AtomicAppends {
     private static final int MAX_BYTES = 32 << 20;
 
     private final ClusterAccess cluster;
-    private final Caller caller;
+    private final RetryingCaller caller;
     private final AdminCalls admin;
     private final LinkedBlockingDeque<Stamps> idle = new LinkedBlockingDeque<>(MAX_IDLE_PRODUCERS);
 
     AtomicAppends(ClusterAccess cluster, AdminCalls admin) {
         this.cluster = cluster;
-        this.caller = new Caller(cluster);
+        this.caller = new RetryingCaller(cluster);
         this.admin = admin;
     }
 
@@ -69,7 +69,7 @@ final class AtomicAppends {
             EncodedBatch batch = BatchEncoder.encode(append.records().toArray(Record[]::new));
             bytes += batch.getRecords().size();
             if (bytes > MAX_BYTES) {
-                throw Errors.tooLarge(
+                throw ClientErrors.tooLarge(
                         "the batches have " + bytes + " bytes or more together; no cluster accepts more than "
                                 + MAX_BYTES + " (the highest limits.entry-size): append less at once");
             }
@@ -130,8 +130,8 @@ final class AtomicAppends {
             request.getAppendsList().forEach(stamps::appended);
             return answer.getAppendsList().stream().map(Appended::of).toList();
         } catch (WalnutException e) {
-            List<Attempts> attempts = request.getAppendsList().stream()
-                    .map(append -> new Attempts(append.getLog(), append.getProducer()))
+            List<AppendAttempts> attempts = request.getAppendsList().stream()
+                    .map(append -> new AppendAttempts(append.getLog(), append.getProducer()))
                     .toList();
             e.resolver = attempts.isEmpty() ? null : () -> wereApplied(attempts);
             throw e;
@@ -139,10 +139,10 @@ final class AtomicAppends {
     }
 
     /** One log would do, unless it has been created anew since. */
-    private boolean wereApplied(List<Attempts> attempts) {
+    private boolean wereApplied(List<AppendAttempts> attempts) {
         Deadline end = cluster.newDeadline();
         WalnutException unknown = null;
-        for (Attempts each : attempts) {
+        for (AppendAttempts each : attempts) {
             try {
                 if (each.resolve(cluster, end) > 0) {
                     return true;

@@ -27,7 +27,7 @@ final class BatchCodec {
         ByteString bytes = stored.getBatch().getRecords();
         int crc = crc32c(bytes);
         if (crc != stored.getBatch().getCrc32C()) {
-            throw Errors.checksum(String.format(
+            throw ClientErrors.checksum(String.format(
                     "log '%s', batch at offset %d: found CRC32C %08x, expected %08x, the one of its writer",
                     log, stored.getBaseOffset(), crc, stored.getBatch().getCrc32C()));
         }
@@ -37,11 +37,11 @@ final class BatchCodec {
             in.enableAliasing(true); // each value is copied once, below
             batch = RecordBatch.parseFrom(in);
         } catch (IOException e) {
-            throw Errors.internal(
+            throw ClientErrors.internal(
                     "log '" + log + "', batch at offset " + stored.getBaseOffset() + " is not a RecordBatch", e);
         }
         if (batch.getRecordsCount() != stored.getBatch().getCount()) {
-            throw Errors.checksum("log '" + log + "', batch at offset " + stored.getBaseOffset() + ": found "
+            throw ClientErrors.checksum("log '" + log + "', batch at offset " + stored.getBaseOffset() + ": found "
                     + batch.getRecordsCount() + " records, expected "
                     + stored.getBatch().getCount());
         }

@@ -36,7 +36,7 @@ final class BatchEncoder {
     /** Encodes the records of one append. */
     static EncodedBatch encode(Record... records) {
         if (records.length == 0) {
-            throw Errors.invalid("a batch must have at least one record");
+            throw ClientErrors.invalid("a batch must have at least one record");
         }
         long expectedBytes = 64;
         for (Record record : records) {
@@ -75,9 +75,10 @@ final class BatchEncoder {
             return;
         }
         if (record.headers().size() > Record.MAX_HEADERS) {
-            throw Errors.recordTooLarge("the record has " + record.headers().size()
-                    + " headers; the limit for the headers of a record is " + Record.MAX_HEADERS
-                    + ": move some of them into its value");
+            throw ClientErrors.recordTooLarge(
+                    "the record has " + record.headers().size()
+                            + " headers; the limit for the headers of a record is " + Record.MAX_HEADERS
+                            + ": move some of them into its value");
         }
         long recordLength = fieldSize(value.length) + last.length;
         long contentBytes = value.length;
@@ -129,7 +130,7 @@ final class BatchEncoder {
     /** Throws RecordTooLarge if no cluster can be configured to accept the batch. */
     void checkSize() {
         if (size > MAX_BYTES) {
-            throw Errors.tooLarge(
+            throw ClientErrors.tooLarge(
                     "the first " + count + " records make a batch of " + size + " bytes; no cluster accepts more than "
                             + MAX_BYTES + " (the highest limits.batch-size). Append them in several batches");
         }
@@ -143,7 +144,7 @@ final class BatchEncoder {
     private void begin(long recordLength, long contentBytes) {
         long alone = recordLength + 1L + varintSize(recordLength);
         if (alone > MAX_BYTES) {
-            throw Errors.recordTooLarge("the record has " + contentBytes + " bytes; no cluster accepts more than "
+            throw ClientErrors.recordTooLarge("the record has " + contentBytes + " bytes; no cluster accepts more than "
                     + (MAX_BYTES - (alone - contentBytes)) + ", whatever its limits.record-size: split it");
         }
         int needed = Math.toIntExact(size + alone);

@@ -56,7 +56,7 @@ class ClientClock {
 
     /** Returns a timer with one thread, which the caller must shut down. */
     ScheduledExecutorService newTimer() {
-        return Executors.newSingleThreadScheduledExecutor(Threads.daemons("walnut-client-timer"));
+        return Executors.newSingleThreadScheduledExecutor(ClientThreads.daemons("walnut-client-timer"));
     }
 
     /** Passes a task to an executor after a delay. */

@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param walStartLsn first LSN in the WAL of the node
  * @param walDurableLsn end of the WAL on the disk of the node: every LSN below it is durable
  * @param snapshotIndex Raft index of the newest snapshot of the node
- * @param storageFull whether the disk of the node has no room for more records
+ * @param storageFull whether the disk of the node has no free space for more records
  * @param damagedPlaces number of places in the WAL that are damaged and not repaired yet
  * @param started when the node was started, by its own clock
  * @param storageSlow the node's disk hangs, or is much slower than those of the other nodes

@@ -3,7 +3,7 @@ package io.walnut.client;
 import java.time.Instant;
 
 /**
- * The right to move a cursor until a time, obtained from {@link Walnut#leaseCursor}.
+ * The exclusive permission to move a cursor until a time, obtained from {@link Walnut#leaseCursor}.
  *
  * @param owner who has it
  * @param epoch number of the lease. A later lease of the same cursor has a higher one

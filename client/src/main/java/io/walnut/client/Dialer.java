@@ -80,7 +80,7 @@ final class Dialer {
     }
 
     boolean isSilent(HostPort address, ClientClock clock) {
-        return SilentPort.isAt(address, certificates != null, clock);
+        return SilentPortProbe.isAt(address, certificates != null, clock);
     }
 
     /** Opens a connection. Retries by gRPC are disabled, because only the client knows what is safe to retry. */

@@ -22,7 +22,7 @@ final class LeaderSearch {
         this.router = router;
     }
 
-    /** Asks all but {@code failed}, and returns at once. If a leader is found, the router is told, and then {@code onFound} runs in another thread. */
+    /** Asks all but {@code failed}, and returns at once. If it finds a leader, it informs the router and then runs {@code onFound} in another thread. */
     synchronized void after(String failed, Runnable onFound) {
         if (running.isDone()) {
             CompletableFuture<String> found = new CompletableFuture<>();

@@ -41,7 +41,7 @@ final class LeasedLog {
     }
 
     void start() {
-        Threads.light("walnut-worker-" + name(), this::run).start();
+        ClientThreads.light("walnut-worker-" + name(), this::run).start();
     }
 
     private void run() {

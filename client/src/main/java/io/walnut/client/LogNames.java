@@ -27,21 +27,21 @@ final class LogNames {
 
     private static String check(String of, String name) {
         if (name.isEmpty()) {
-            throw Errors.invalid("the " + of + " name is empty; expected 1 to " + MAX_LENGTH + " characters");
+            throw ClientErrors.invalid("the " + of + " name is empty; expected 1 to " + MAX_LENGTH + " characters");
         }
         if (name.length() > MAX_LENGTH) {
-            throw Errors.invalid("the " + of + " name has " + name.length() + " characters; the limit is " + MAX_LENGTH
-                    + "; it begins with '" + name.substring(0, MAX_SHOWN) + "'");
+            throw ClientErrors.invalid("the " + of + " name has " + name.length() + " characters; the limit is "
+                    + MAX_LENGTH + "; it begins with '" + name.substring(0, MAX_SHOWN) + "'");
         }
         Matcher forbidden = FORBIDDEN.matcher(name);
         if (forbidden.find()) {
-            throw Errors.invalid("'" + name + "' is not a valid " + of + " name: '" + forbidden.group()
+            throw ClientErrors.invalid("'" + name + "' is not a valid " + of + " name: '" + forbidden.group()
                     + "' is not allowed; use a-z, A-Z, 0-9, '.', '_', '-', and '/' between parts");
         }
         for (String part : name.split("/", -1)) {
             if (part.isEmpty() || part.equals(".") || part.equals("..")) {
-                throw Errors.invalid("'" + name + "' is not a valid " + of + " name: a part between '/' is '" + part
-                        + "', and must not be empty, '.' or '..'");
+                throw ClientErrors.invalid("'" + name + "' is not a valid " + of + " name: a part between '/' is '"
+                        + part + "', and must not be empty, '.' or '..'");
             }
         }
         return name;

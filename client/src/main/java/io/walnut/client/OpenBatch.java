@@ -18,7 +18,7 @@ final class OpenBatch {
         encoder = new BatchEncoder(expectedBytes);
     }
 
-    boolean hasRoom(long bytes, AppenderOptions options) {
+    boolean hasCapacity(long bytes, AppenderOptions options) {
         return encoder.count() == 0 || encoder.size() + bytes <= options.batchBytes();
     }
 

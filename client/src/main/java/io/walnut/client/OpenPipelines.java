@@ -45,7 +45,7 @@ final class OpenPipelines {
     /** Appends a batch that succeeds or fails by itself. Blocks while there is too much in flight for the log. */
     PendingBatch append(String log, EncodedBatch records, AppendCondition condition) {
         PendingBatch batch = new PendingBatch(records, condition, cluster.newDeadline());
-        batch.resolver = Attempts.resolver(cluster, log, batch.left);
+        batch.resolver = AppendAttempts.resolver(cluster, log, batch.left);
         batch.trace(cluster.tracer(), log, false);
         try {
             submit(log, batch);
@@ -126,7 +126,7 @@ final class OpenPipelines {
         try {
             pipeline.tick();
         } catch (RuntimeException | Error e) {
-            pipeline.fail(Errors.internal("the client failed to send: " + e, e));
+            pipeline.fail(ClientErrors.internal("the client failed to send: " + e, e));
         }
     }
 

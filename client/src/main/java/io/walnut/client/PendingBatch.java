@@ -78,13 +78,13 @@ final class PendingBatch {
         try {
             return deadline.clock().get(future);
         } catch (InterruptedException e) {
-            WalnutException interrupted = Errors.interrupted("append to log '" + log + "'", true, e);
+            WalnutException interrupted = ClientErrors.interrupted("append to log '" + log + "'", true, e);
             interrupted.resolver = resolver;
             throw interrupted;
         } catch (ExecutionException e) {
             throw e.getCause() instanceof WalnutException failure
                     ? failure
-                    : Errors.internal("append to log '" + log + "'", e.getCause());
+                    : ClientErrors.internal("append to log '" + log + "'", e.getCause());
         }
     }
 }

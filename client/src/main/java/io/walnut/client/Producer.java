@@ -22,7 +22,7 @@ record Producer(long id, int epoch) {
     /** The beginning of 2025, in seconds since 1970. */
     private static final long FIRST_SECOND = 1_735_689_600L;
 
-    /** Leaves room for further epochs below the sign bit. */
+    /** Leaves space for further epochs below the sign bit. */
     private static final long LAST_CURRENT_EPOCH = Integer.MAX_VALUE - (1 << 28);
 
     /** A producer that continues after this time should begin a {@linkplain #current current} epoch. */
@@ -51,7 +51,7 @@ record Producer(long id, int epoch) {
     /** Returns the id of a producer with a name, which is the same in every run of a program. */
     static long idOf(String name) {
         if (name.isEmpty()) {
-            throw Errors.invalid("the producer name is empty; expected a name that is the same in every run");
+            throw ClientErrors.invalid("the producer name is empty; expected a name that is the same in every run");
         }
         try {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(name.getBytes(StandardCharsets.UTF_8));

@@ -14,13 +14,13 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Spreads readers over the voters that are up and have caught up. It learns which these are from a survey: a status request to every
- * known node, in the background, at most once a second and only while readers ask. A reader never waits for a survey. Without a
+ * Spreads readers over the voters that are up and have caught up. It learns which these are from a poll: a status request to every
+ * known node, in the background, at most once a second and only while readers ask. A reader never waits for a poll. Without a
  * recent one, it uses the node of the {@link Router}. Thread-safe.
  */
 final class ReadBalancer {
-    private static final long SURVEY_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final long SURVEY_VALID_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final long POLL_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long POLL_VALID_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long AVOID_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final Transport transport;
@@ -30,11 +30,11 @@ final class ReadBalancer {
     // Guarded by this.
     private final Map<String, Long> avoidedSince = new HashMap<>();
     private List<String> usable = List.of();
-    private boolean surveying;
-    private long surveyedNanos;
+    private boolean polling;
+    private long polledNanos;
     private long lastReadNanos;
 
-    /** The commit index in the last survey. A member that has not applied it by the next one is lagging. */
+    /** The commit index in the last poll. A member that has not applied it by the next one is lagging. */
     private long committed;
 
     /** Starts at random, so that clients with one reader each do not all choose the same member. */
@@ -44,11 +44,11 @@ final class ReadBalancer {
         this.transport = transport;
         this.router = router;
         this.enabled = enabled;
-        this.surveyedNanos = transport.clock().nanoTime() - SURVEY_VALID_NANOS;
-        this.lastReadNanos = surveyedNanos;
+        this.polledNanos = transport.clock().nanoTime() - POLL_VALID_NANOS;
+        this.lastReadNanos = polledNanos;
     }
 
-    /** Returns the member for a read, or null to ask the router. An occasional read is not worth a survey and its connections. */
+    /** Returns the member for a read, or null to ask the router. An occasional read is not worth a poll and its connections. */
     @Nullable
     String forRead() {
         return isFrequentRead() ? nextMember() : null;
@@ -57,7 +57,7 @@ final class ReadBalancer {
     private synchronized boolean isFrequentRead() {
         long before = lastReadNanos;
         lastReadNanos = transport.clock().nanoTime();
-        return lastReadNanos - before < SURVEY_VALID_NANOS;
+        return lastReadNanos - before < POLL_VALID_NANOS;
     }
 
     /** Returns the member whose turn it is, or null if no member is known to be usable. Does not wait. */
@@ -66,14 +66,14 @@ final class ReadBalancer {
         if (!enabled || router.discovering || router.size() < 2) {
             return null;
         }
-        if (beginSurvey()) {
-            survey();
+        if (beginPoll()) {
+            poll();
         }
         return takeTurn();
     }
 
     private synchronized @Nullable String takeTurn() {
-        return usable.isEmpty() || surveyAgeNanos() >= SURVEY_VALID_NANOS
+        return usable.isEmpty() || pollAgeNanos() >= POLL_VALID_NANOS
                 ? null
                 : usable.get(Math.floorMod(turn++, usable.size()));
     }
@@ -88,22 +88,22 @@ final class ReadBalancer {
         return avoidedSince.containsKey(endpoint);
     }
 
-    private long surveyAgeNanos() {
-        return transport.clock().nanoTime() - surveyedNanos;
+    private long pollAgeNanos() {
+        return transport.clock().nanoTime() - polledNanos;
     }
 
-    private synchronized boolean beginSurvey() {
-        if (surveying || surveyAgeNanos() < SURVEY_EVERY_NANOS) {
+    private synchronized boolean beginPoll() {
+        if (polling || pollAgeNanos() < POLL_EVERY_NANOS) {
             return false;
         }
         long now = transport.clock().nanoTime();
         avoidedSince.values().removeIf(since -> now - since >= AVOID_NANOS);
-        surveying = true;
+        polling = true;
         return true;
     }
 
     /** Runs outside the monitor, because opening a connection can block. */
-    private void survey() {
+    private void poll() {
         String reference = router.target();
         List<String> endpoints = router.known();
         Map<String, StatusResponse> answers = new ConcurrentHashMap<>();
@@ -119,11 +119,11 @@ final class ReadBalancer {
                 }))
                 .toArray(CompletableFuture<?>[]::new);
         CompletableFuture<?> unused = CompletableFuture.allOf(calls)
-                .whenComplete((none, failure) -> endSurvey(endpoints, answers, answers.get(reference)));
+                .whenComplete((none, failure) -> endPoll(endpoints, answers, answers.get(reference)));
     }
 
     /** @param reference the answer of the node that other calls go to */
-    private synchronized void endSurvey(
+    private synchronized void endPoll(
             List<String> endpoints, Map<String, StatusResponse> answers, @Nullable StatusResponse reference) {
         List<String> found = new ArrayList<>();
         Set<String> nodeIds = new HashSet<>(); // two endpoints may reach the same node
@@ -142,8 +142,8 @@ final class ReadBalancer {
         }
         usable = found;
         committed = highest;
-        surveyedNanos = transport.clock().nanoTime();
-        surveying = false;
+        polledNanos = transport.clock().nanoTime();
+        polling = false;
     }
 
     /** An endpoint may belong to another cluster by mistake, and during an upgrade a member may not know every option of a read. */

@@ -100,7 +100,7 @@ final class ReceivedRecords {
             } else if (filtered) {
                 next = gap;
             } else {
-                throw Errors.internal(
+                throw ClientErrors.internal(
                         "log '" + log + "': " + endpoint + " skipped the records from offset " + next + " to " + gap,
                         null);
             }

@@ -39,7 +39,7 @@ final class RecordFetcher {
     /** False if the reader is pinned, or content with less. Becomes true if a node does not know {@link Freshness}. */
     private boolean linearizable;
 
-    private final DamageReports damage = new DamageReports();
+    private final DamagedReplicas damage = new DamagedReplicas();
 
     /** True once there is nothing more to ask for: the log being tailed is sealed, or a node has completed the read. */
     private boolean ended;
@@ -143,7 +143,7 @@ final class RecordFetcher {
         }
     }
 
-    private void hangUp() {
+    private void cancelStream() {
         closeStream();
         stream = null;
     }
@@ -177,7 +177,7 @@ final class RecordFetcher {
         if (event == null) {
             waitedNanos += clock.nanoTime() - from;
             if (!maySayNothing && (beats ? waitedNanos : silenceNanos()) >= longest.toNanos()) {
-                failed(Errors.noAnswer(endpoint, false, longest), "");
+                failed(ClientErrors.noAnswer(endpoint, false, longest), "");
             }
             return false;
         }
@@ -192,12 +192,12 @@ final class RecordFetcher {
             accept(message);
         } catch (WalnutException.ChecksumMismatch e) {
             if (pinned != null || ++damaged >= MAX_DAMAGED_IN_A_ROW) {
-                hangUp();
+                cancelStream();
                 throw e;
             }
             askAnotherNode(e);
         } catch (WalnutException e) {
-            hangUp(); // the reader has failed for good, and the node would keep sending
+            cancelStream(); // the reader has failed for good, and the node would keep sending
             throw e;
         }
         return true;
@@ -278,7 +278,7 @@ final class RecordFetcher {
     private void rebalanceTail() {
         String current = endpoint;
         if (useBalanced(balancedMember()) && !endpoint.equals(current)) {
-            hangUp();
+            cancelStream();
         }
     }
 
@@ -343,13 +343,13 @@ final class RecordFetcher {
     private void accept(ReadResponse message) {
         if (!linearizable && wantsFreshness() && !message.hasNextOffset()) {
             linearizable = true;
-            hangUp();
+            cancelStream();
             return;
         }
         heard = true;
         beats = message.getBeats();
         if (logId != 0 && message.getLogId() != logId) {
-            throw Errors.notFound("log '" + log + "' was deleted while it was being read; " + endpoint
+            throw ClientErrors.notFound("log '" + log + "' was deleted while it was being read; " + endpoint
                     + " now has another log of that name");
         }
         logId = message.getLogId();
@@ -361,7 +361,7 @@ final class RecordFetcher {
         }
         endOffset = message.getEndOffset();
         if (received.isComplete()) {
-            hangUp(); // the log may have grown, and a node that took over would send the rest
+            cancelStream(); // the log may have grown, and a node that took over would send the rest
         }
         retryUntil = null;
         failures.clear();
@@ -377,17 +377,17 @@ final class RecordFetcher {
         if (failure == null) {
             if (ended || received.isComplete() || (!tail && !heard)) {
                 ended = true;
-                hangUp();
+                cancelStream();
                 return;
             }
             String message = endpoint + " ended the answer at offset " + received.next();
-            failed(Errors.unavailable(message, null), "");
+            failed(ClientErrors.unavailable(message, null), "");
             return;
         }
         Metadata trailers = failure instanceof StatusRuntimeException e ? e.getTrailers() : null;
-        ErrorDetail detail = trailers == null ? null : trailers.get(Errors.TRAILER);
+        ErrorDetail detail = trailers == null ? null : trailers.get(ClientErrors.TRAILER);
         if (detail != null && skips(detail)) {
-            hangUp();
+            cancelStream();
             return;
         }
         boolean alone = pinned != null || cluster.router().knowsNoneBut(endpoint);
@@ -409,8 +409,8 @@ final class RecordFetcher {
         }
         retryUntil = null;
         if (!options.skipped.contains(Gap.Kind.LOST)) {
-            hangUp();
-            throw Errors.of(detail.toBuilder()
+            cancelStream();
+            throw ClientErrors.of(detail.toBuilder()
                     .setCode(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH)
                     .setMessage("offsets " + received.next() + " to " + (detail.getEndOffset() - 1) + " of log '" + log
                             + "' are damaged on every node; read on from offset " + detail.getEndOffset()
@@ -424,7 +424,7 @@ final class RecordFetcher {
 
     /** Keeps the good records that a node sent before a damaged batch, and asks another node for the rest. */
     private void askAnotherNode(WalnutException failure) {
-        hangUp();
+        cancelStream();
         retryUntil = null;
         cluster.balancer().avoid(endpoint);
         useUnbalanced(cluster.router().otherThan(endpoint));
@@ -435,7 +435,7 @@ final class RecordFetcher {
 
     /** Throws the failure if it is final. Otherwise pauses, and leaves it to the next {@link #fetch} to open a new stream. */
     private void failed(WalnutException failure, String leaderAddress) {
-        hangUp();
+        cancelStream();
         // The next node may be a little behind the one that reported the end of the log.
         boolean behind = failure.code() == ErrorCode.ERROR_CODE_OFFSET_BEYOND_END && received.next() <= endOffset;
         if (pinned != null && retryUntil != null && retryUntil.passed()) {
@@ -443,7 +443,7 @@ final class RecordFetcher {
             cluster.transport().failed(endpoint);
             throw failure;
         }
-        if (!failure.retryable() && !behind && (pinned != null || !Errors.isRefusal(failure))) {
+        if (!failure.retryable() && !behind && (pinned != null || !ClientErrors.isRefusal(failure))) {
             throw failure;
         }
         WalnutException refusal = retries.finalRefusal(endpoint, failure, leaderAddress);
@@ -464,7 +464,7 @@ final class RecordFetcher {
             endpoint = "";
             retryUntil = null;
             retries.forgetRefusals();
-            throw Errors.deadline(false, failures, cluster.deadline(), "reading log '" + log + "'");
+            throw ClientErrors.deadline(false, failures, cluster.deadline(), "reading log '" + log + "'");
         }
         if (pauseMillis > 0 && !until.sleep(pauseMillis)) {
             throw interrupted(failure);
@@ -488,6 +488,6 @@ final class RecordFetcher {
     }
 
     private WalnutException interrupted(Throwable cause) {
-        return Errors.interrupted("reading log '" + log + "'", false, cause);
+        return ClientErrors.interrupted("reading log '" + log + "'", false, cause);
     }
 }

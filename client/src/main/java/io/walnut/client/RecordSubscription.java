@@ -33,7 +33,7 @@ final class RecordSubscription implements Flow.Subscription {
         Objects.requireNonNull(subscriber, "subscriber");
         RecordSubscription subscription = new RecordSubscription();
         active.add(subscription);
-        Threads.light("walnut-client-subscription", () -> {
+        ClientThreads.light("walnut-client-subscription", () -> {
                     try {
                         subscription.serve(subscriber, open);
                     } finally {
@@ -80,7 +80,7 @@ final class RecordSubscription implements Flow.Subscription {
                 }
                 LockSupport.park(this);
                 if (Thread.interrupted()) {
-                    throw Errors.interrupted("waiting for a subscriber", false, null);
+                    throw ClientErrors.interrupted("waiting for a subscriber", false, null);
                 }
             }
         } catch (RuntimeException | Error e) {

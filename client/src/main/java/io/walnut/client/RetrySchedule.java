@@ -18,7 +18,7 @@ final class RetrySchedule {
     private int pauses;
     private int hops;
     private boolean searched;
-    private @Nullable RefusalRound round;
+    private @Nullable AuthFailover round;
 
     RetrySchedule(ClusterAccess cluster) {
         this(cluster, null);
@@ -45,7 +45,7 @@ final class RetrySchedule {
     /** To be called before {@link #pauseMillisAfter}. Returns a refusal that no other node will overrule, or null to go on. */
     @Nullable
     WalnutException finalRefusal(String endpoint, WalnutException failure, String leaderAddress) {
-        RefusalRound current = round == null && Errors.isRefusal(failure) ? new RefusalRound(router) : round;
+        AuthFailover current = round == null && ClientErrors.isRefusal(failure) ? new AuthFailover(router) : round;
         if (current == null) {
             return null;
         }
@@ -55,7 +55,7 @@ final class RetrySchedule {
         return round == null && knowsAll ? current.verdict() : null;
     }
 
-    /** Drops what an earlier call has learnt about refusals. */
+    /** Drops what an earlier call has learned about refusals. */
     void forgetRefusals() {
         round = null;
     }
@@ -66,10 +66,11 @@ final class RetrySchedule {
      * @param leaderAddress the leader according to the failed node; empty if it named none
      */
     long pauseMillisAfter(String endpoint, WalnutException failure, String leaderAddress) {
-        if (Errors.isRefusal(failure)) {
+        if (ClientErrors.isRefusal(failure)) {
             transport.failed(endpoint);
             if (failure
-                    instanceof WalnutException.Unauthenticated) { // a missing right is no reason to divert other calls
+                    instanceof
+                    WalnutException.Unauthenticated) { // a missing permission is no reason to divert other calls
                 router.failed(endpoint, "", failure);
             }
             return round == null ? Backoff.millis(pauses++) : 0;
@@ -89,7 +90,7 @@ final class RetrySchedule {
         if (failure.code() == ErrorCode.ERROR_CODE_OVERLOADED
                 || failure.code() == ErrorCode.ERROR_CODE_STORAGE_FULL
                 || failure.code() == ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH) {
-            // This is the right node; it can only not serve the call at the moment.
+            // This is the right node, but it cannot serve the call at the moment.
             return false;
         }
         if (leaderAddress.isEmpty()) {

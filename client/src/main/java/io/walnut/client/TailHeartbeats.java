@@ -131,7 +131,7 @@ final class TailHeartbeats {
             ask(node);
         }
         Duration silence = FREQUENT.multipliedBy(MISSED_BEATS);
-        ended.forEach(tail -> tail.onSilence.accept(Errors.noAnswer(node.endpoint, false, silence)));
+        ended.forEach(tail -> tail.onSilence.accept(ClientErrors.noAnswer(node.endpoint, false, silence)));
     }
 
     private void ask(Node node) {

@@ -29,8 +29,9 @@ final class TlsContext extends SslContext {
     static SslContext load(Tls tls) throws IOException {
         Musl.avoidBoringSsl();
         try {
-            SslContextBuilder builder =
-                    GrpcSslContexts.forClient().protocols("TLSv1.3").trustManager(new NodeTrust(tls.authorities));
+            SslContextBuilder builder = GrpcSslContexts.forClient()
+                    .protocols("TLSv1.3")
+                    .trustManager(new NodeTrustManager(tls.authorities));
             if (tls.certificate != null && tls.key != null) {
                 TlsIdentity identity = TlsIdentity.read(tls.certificate, tls.key);
                 builder.keyManager(identity.key(), identity.chain());
@@ -52,7 +53,7 @@ final class TlsContext extends SslContext {
         String byClient = "this client refused " + endpoint + ": ";
         String found = null;
         for (Throwable cause = status.getCause(); cause != null; cause = cause.getCause()) {
-            if (cause instanceof NodeTrust.UntrustedException) {
+            if (cause instanceof NodeTrustManager.UntrustedException) {
                 return byClient + cause.getMessage();
             }
             // The JDK and BoringSSL name alerts alike, but only in their messages.

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 final class Transport implements AutoCloseable {
     private static final long SILENCE_CHECK_MS = 1_000;
 
-    /** For how long a call that comes after the check is told its result, instead of waiting for another check. */
+    /** For how long a call that comes after the check reuses its result, instead of waiting for another check. */
     private static final long SILENCE_VALID_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);
@@ -113,7 +113,7 @@ final class Transport implements AutoCloseable {
                 channel = open(endpoint);
             }
         } catch (IllegalArgumentException e) {
-            throw Errors.unavailable("'" + endpoint + "' is not an address to connect to: " + e.getMessage(), e);
+            throw ClientErrors.unavailable("'" + endpoint + "' is not an address to connect to: " + e.getMessage(), e);
         }
         if (closed) {
             // The transport has just been closed, perhaps without this channel.
@@ -210,30 +210,30 @@ final class Transport implements AutoCloseable {
      * @param alone whether there is no other node to ask instead; a wrong port is then a mistake of the caller
      */
     WalnutException failure(Status status, @Nullable Metadata trailers, boolean sent, String endpoint, boolean alone) {
-        if (trailers == null || !trailers.containsKey(Errors.TRAILER)) {
+        if (trailers == null || !trailers.containsKey(ClientErrors.TRAILER)) {
             if (status.getCause() instanceof WalnutException noToken) {
                 return noToken;
             }
             String refusal = sent ? null : TlsContext.refusal(status, endpoint);
             if (refusal != null) {
-                return Errors.unauthenticated(refusal, status.getCause());
+                return ClientErrors.unauthenticated(refusal, status.getCause());
             }
-            if (silent.containsKey(endpoint) && !closed && Errors.isShutdown(status)) {
+            if (silent.containsKey(endpoint) && !closed && ClientErrors.isShutdown(status)) {
                 forgetShutDown(endpoint);
                 if (!sent) {
                     // If any node has answered, this is more likely a node that hangs than a wrong port.
-                    return Errors.silentPort(endpoint, alone && !hasConnected());
+                    return ClientErrors.silentPort(endpoint, alone && !hasConnected());
                 }
             }
             if (status.getCode() == Status.Code.UNIMPLEMENTED) {
-                return Errors.notAClientPort(
+                return ClientErrors.notAClientPort(
                         endpoint, ", or its node runs another version of Walnut: it does not know this call", alone);
             }
-            if (Errors.isNotAClientPort(status)) {
-                return Errors.notAClientPort(endpoint, "", alone);
+            if (ClientErrors.isNotAClientPort(status)) {
+                return ClientErrors.notAClientPort(endpoint, "", alone);
             }
         }
-        return Errors.of(status, trailers, sent, endpoint);
+        return ClientErrors.of(status, trailers, sent, endpoint);
     }
 
     /** Refuses new calls from now on. Those in progress continue. */

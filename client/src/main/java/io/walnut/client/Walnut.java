@@ -135,7 +135,7 @@ public final class Walnut implements AutoCloseable {
     public Appended append(String log, AppendCondition condition, Record... records) {
         LogNames.check(log);
         if (Thread.currentThread().isInterrupted()) {
-            throw Errors.interrupted("append to log '" + log + "'", false, null);
+            throw ClientErrors.interrupted("append to log '" + log + "'", false, null);
         }
         return pipelines.append(log, BatchEncoder.encode(records), condition).await(log);
     }
@@ -299,7 +299,8 @@ public final class Walnut implements AutoCloseable {
     public Appender resume(
             String log, String producer, int epoch, AppenderOptions options, Consumer<Appended> onAcknowledged) {
         if (epoch < 0) {
-            throw Errors.invalid("the producer epoch is " + epoch + "; expected 1 or more, or 0 for the next one");
+            throw ClientErrors.invalid(
+                    "the producer epoch is " + epoch + "; expected 1 or more, or 0 for the next one");
         }
         long id = Producer.idOf(producer);
         OpenProducerResponse opened = admin.openProducer(log, id, epoch, false);
@@ -400,7 +401,7 @@ public final class Walnut implements AutoCloseable {
      */
     public void commitCursor(String log, String cursor, long offset) {
         if (offset < 0) {
-            throw Errors.invalid("offset is " + offset + "; expected 0 or more");
+            throw ClientErrors.invalid("offset is " + offset + "; expected 0 or more");
         }
         commitCursor(CursorMove.of(log, cursor, -1, offset));
     }
@@ -439,7 +440,7 @@ public final class Walnut implements AutoCloseable {
      */
     public CursorLease leaseCursor(String log, String cursor, String owner, Duration duration) {
         if (duration.compareTo(Duration.ofMillis(1)) < 0) {
-            throw Errors.invalid("the duration is " + duration + "; expected 1 ms or more");
+            throw ClientErrors.invalid("the duration is " + duration + "; expected 1 ms or more");
         }
         return admin.lease(log, cursor, owner, duration, 0);
     }
@@ -456,7 +457,7 @@ public final class Walnut implements AutoCloseable {
      */
     public CursorLease extend(CursorLease lease, Duration duration) {
         if (duration.compareTo(Duration.ofMillis(1)) < 0) {
-            throw Errors.invalid("the duration is " + duration + "; expected 1 ms or more");
+            throw ClientErrors.invalid("the duration is " + duration + "; expected 1 ms or more");
         }
         return admin.lease(lease.log(), lease.cursor(), lease.owner(), duration, lease.epoch());
     }

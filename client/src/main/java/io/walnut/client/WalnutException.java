@@ -146,7 +146,7 @@ public abstract sealed class WalnutException extends RuntimeException {
         }
     }
 
-    /** Thrown if the caller lacks a right, which the message names. */
+    /** Thrown if the caller lacks a permission, which the message names. */
     public static final class PermissionDenied extends InvalidRequest {
         private static final long serialVersionUID = 1L;
 
@@ -316,7 +316,7 @@ public abstract sealed class WalnutException extends RuntimeException {
         }
     }
 
-    /** Thrown if a quota, the node, or this client's own limits left no room for a call by its deadline. */
+    /** Thrown if a quota, the node, or this client's own limits left no capacity for a call by its deadline. */
     public static final class Overloaded extends WalnutException {
         private static final long serialVersionUID = 1L;
 
@@ -374,7 +374,7 @@ public abstract sealed class WalnutException extends RuntimeException {
     }
 
     /**
-     * Thrown if the call would add a log, a cursor, a producer or other state for which a node has no room in its heap. The client
+     * Thrown if the call would add a log, a cursor, a producer or other state for which a node has no space in its heap. The client
      * does not retry it, because an operator must usually delete something or add memory first. Reading and deleting still work.
      */
     public static final class HeapFull extends WalnutException {

@@ -114,7 +114,7 @@ public final class Worker implements AutoCloseable {
     private final CountDownLatch closing = new CountDownLatch(1);
 
     /** Not virtual, so that busy handlers cannot keep it from extending their leases. */
-    private final Thread thread = Threads.daemons("walnut-worker").newThread(this::run);
+    private final Thread thread = ClientThreads.daemons("walnut-worker").newThread(this::run);
 
     private Worker(Builder settings, Handler handler) {
         this.walnut = settings.walnut;

@@ -274,7 +274,7 @@ class AppenderTest {
     }
 
     @Test
-    void whileOneWaitsForRoomOthersLookAndEndIt() throws Exception {
+    void otherThreadsCanInspectAndEndABlockedAppender() throws Exception {
         for (Consumer<Appender> end : List.<Consumer<Appender>>of(Appender::abort, this::closeInTheBackground)) {
             AtomicBoolean full = stall(Fault.SILENT);
             Appender appender = client.appender("log", ONE_IN_FLIGHT);
@@ -334,7 +334,7 @@ class AppenderTest {
         added.add(value);
     }
 
-    /** A thread that adds until there is no room, and waits for some. */
+    /** A thread that adds until there is no capacity, and waits for some. */
     private static final class Blocked {
         private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
         private final Thread thread;

@@ -313,7 +313,7 @@ public final class FakeCluster implements AutoCloseable {
 
     static StatusRuntimeException error(ErrorDetail detail) {
         Metadata trailers = new Metadata();
-        trailers.put(Errors.TRAILER, detail);
+        trailers.put(ClientErrors.TRAILER, detail);
         return Status.UNKNOWN.withDescription(detail.getMessage()).asRuntimeException(trailers);
     }
 
@@ -701,7 +701,7 @@ public final class FakeCluster implements AutoCloseable {
                                 .build());
                     } catch (StatusRuntimeException e) {
                         ErrorDetail detail =
-                                e.getTrailers() == null ? null : e.getTrailers().get(Errors.TRAILER);
+                                e.getTrailers() == null ? null : e.getTrailers().get(ClientErrors.TRAILER);
                         if (detail == null) {
                             throw e;
                         }

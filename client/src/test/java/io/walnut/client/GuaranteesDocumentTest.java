@@ -39,7 +39,7 @@ class GuaranteesDocumentTest {
     @Test
     void everyCodeIsDocumentedAsTheCodeHasIt() throws IOException {
         var coded = new TreeMap<String, List<String>>();
-        Errors.TABLE.forEach((code, row) -> coded.put(
+        ClientErrors.TABLE.forEach((code, row) -> coded.put(
                 code.name().substring(PREFIX.length()),
                 List.of(type(code), yesNo(row.retryable()), yesNo(row.mayHaveBeenApplied()))));
         assertThat(documented()).isEqualTo(coded);
@@ -55,7 +55,7 @@ class GuaranteesDocumentTest {
     }
 
     private static String type(ErrorCode code) {
-        return Errors.of(ErrorDetail.newBuilder().setCode(code).build())
+        return ClientErrors.of(ErrorDetail.newBuilder().setCode(code).build())
                 .getClass()
                 .getSimpleName();
     }

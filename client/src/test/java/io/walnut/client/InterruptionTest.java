@@ -179,7 +179,7 @@ class InterruptionTest {
     @Test
     void anInterruptionIsAnUnknownOutcomeToProgramsThatDoNotKnowIt() {
         assertThat(WalnutException.OutcomeUnknown.class).isAssignableFrom(WalnutException.Interrupted.class);
-        WalnutException interrupted = Errors.interrupted("call", false, null);
+        WalnutException interrupted = ClientErrors.interrupted("call", false, null);
         assertThat(Thread.interrupted()).isTrue();
         assertThat(interrupted.code()).isEqualTo(io.walnut.protocol.v1.ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN);
     }

@@ -41,7 +41,7 @@ class MemberDiscoveryTest {
     }
 
     private static String leaderAfter(Router router, String endpoint, String leaderAddress) {
-        boolean unused = router.failed(endpoint, leaderAddress, Errors.unavailable("moved", null));
+        boolean unused = router.failed(endpoint, leaderAddress, ClientErrors.unavailable("moved", null));
         return router.target();
     }
 

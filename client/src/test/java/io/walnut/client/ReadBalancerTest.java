@@ -60,7 +60,7 @@ class ReadBalancerTest {
         return endpoints.collect(Collectors.groupingBy(Function.identity(), Collectors.counting()));
     }
 
-    /** Reads until the client has had time for two surveys. */
+    /** Reads until the client has had time for two polls. */
     private void warmUp(Walnut from) throws InterruptedException {
         for (int i = 0; i < 3; i++) {
             read(from, 1);
@@ -69,7 +69,7 @@ class ReadBalancerTest {
     }
 
     @Test
-    void readsGoToEachMemberInTurnForOneSurveyASecond() throws InterruptedException {
+    void readsGoToEachMemberInTurnForOnePollASecond() throws InterruptedException {
         warmUp(client);
         cluster.statusCalls.clear();
         assertThat(read(client, 30)).containsOnly(entry(N1, 10L), entry(N2, 10L), entry(N3, 10L));
@@ -170,8 +170,8 @@ class ReadBalancerTest {
     }
 
     @Test
-    void aTailThatWasOpenedBeforeTheFirstSurveyMovesOnceAndMissesNothing() throws InterruptedException {
-        cluster.silence(N3); // keeps the survey from ending while the tails are opened
+    void aTailThatWasOpenedBeforeTheFirstPollMovesOnceAndMissesNothing() throws InterruptedException {
+        cluster.silence(N3); // keeps the poll from ending while the tails are opened
         List<LogReader> tails = openTails(4);
         assertThat(tailCalls()).containsOnly(entry(N1, 4L));
         pass(Duration.ofSeconds(6));

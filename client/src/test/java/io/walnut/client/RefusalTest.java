@@ -173,7 +173,7 @@ class RefusalTest {
                             @Override
                             public void onClose(Status status, Metadata trailers) {
                                 trailers.put(
-                                        Errors.TRAILER,
+                                        ClientErrors.TRAILER,
                                         ErrorDetail.newBuilder()
                                                 .setCode(code)
                                                 .setMessage("refused\n\033")

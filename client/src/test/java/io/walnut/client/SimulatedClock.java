@@ -41,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedClock extends ClientClock {
     private static final CallOptions.Key<Long> DUE_NANOS = CallOptions.Key.create("due");
-    private static final ExecutorService THREADS = Executors.newCachedThreadPool(Threads.daemons("simulated-clock"));
+    private static final ExecutorService THREADS =
+            Executors.newCachedThreadPool(ClientThreads.daemons("simulated-clock"));
     private static final long NEVER = Long.MAX_VALUE;
 
     private final Set<Thread> waiting = ConcurrentHashMap.newKeySet();

@@ -74,7 +74,7 @@ class TransportTest {
         channel.shutdownNow();
 
         assertThatThrownBy(call::get)
-                .matches(failure -> Errors.isShutdown(Status.fromThrowable(failure)))
+                .matches(failure -> ClientErrors.isShutdown(Status.fromThrowable(failure)))
                 .hasMessageContaining("forcefully");
     }
 

@@ -11,12 +11,12 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 
 /** Detects ports that accept connections but send nothing. A node sends the first bytes, or with TLS answers them. */
-final class SilentPort {
+final class SilentPortProbe {
     private static final int CONNECT_TIMEOUT_MS = 3_000;
     /** A node sends its first bytes at once, unless it is collecting garbage or its machine is busy. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(4);
 
-    private SilentPort() {}
+    private SilentPortProbe() {}
 
     /** Connects and waits for the first byte. Returns false if it arrives, or if the connection fails. */
     static boolean isAt(HostPort address, boolean tls, ClientClock clock) {

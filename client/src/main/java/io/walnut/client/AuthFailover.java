@@ -9,10 +9,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks every known node once after a call was refused for its credentials or rights, because the fault may lie with one node: its
+ * Asks every known node once after a call was refused for its credentials or permissions, because the fault may lie with one node: its
  * certificate has expired, or its access file is out of date. Not thread-safe.
  */
-final class RefusalRound {
+final class AuthFailover {
     private final Router router;
     private final Set<String> asked = new HashSet<>();
     private final Map<String, WalnutException> refusals = new LinkedHashMap<>();
@@ -20,7 +20,7 @@ final class RefusalRound {
     /** True if a node has accepted the caller and may serve it later, as after an election. */
     private boolean hope;
 
-    RefusalRound(Router router) {
+    AuthFailover(Router router) {
         this.router = router;
     }
 
@@ -30,7 +30,7 @@ final class RefusalRound {
         if (!refusals.isEmpty() || failure instanceof WalnutException.PermissionDenied) {
             asked.add(endpoint);
         }
-        if (Errors.isRefusal(failure)) {
+        if (ClientErrors.isRefusal(failure)) {
             refusals.put(endpoint, failure);
         } else if (failure instanceof WalnutException.NotLeader && !leaderAddress.isEmpty()) {
             router.learn(leaderAddress);
@@ -53,7 +53,7 @@ final class RefusalRound {
         if (hope || !refusals.keySet().containsAll(namedLeaders)) {
             return null;
         }
-        // The leader's reason matters most, and then that of a node which got as far as the rights.
+        // The leader's reason matters most, and then that of a node which authenticated the client but denied the call.
         return Stream.of(
                         namedLeaders.stream().map(refusals::get),
                         refusals.values().stream().filter(WalnutException.PermissionDenied.class::isInstance),

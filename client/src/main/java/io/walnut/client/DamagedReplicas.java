@@ -5,7 +5,7 @@ import java.util.HashSet;
 import java.util.Set;
 
 /** The nodes that have told a reader that the batch it needs next is damaged on their disks. Not thread-safe. */
-final class DamageReports {
+final class DamagedReplicas {
     private final Set<String> nodes = new HashSet<>();
     private long offset = -1;
 

@@ -15,7 +15,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Makes unary calls that are safe to repeat: finds the leader, and retries with growing pauses until a deadline. Thread-safe. */
-final class Caller {
+final class RetryingCaller {
     /** Calls that change nothing, so that no outcome of them can be unknown. */
     private static final Set<MethodDescriptor<?, ?>> READ_ONLY = Set.of(
             LogServiceGrpc.getDescribeLogMethod(),
@@ -27,7 +27,7 @@ final class Caller {
     private final Transport transport;
     private final Router router;
 
-    Caller(ClusterAccess cluster) {
+    RetryingCaller(ClusterAccess cluster) {
         this.cluster = cluster;
         this.transport = cluster.transport();
         this.router = cluster.router();
@@ -59,7 +59,7 @@ final class Caller {
                 throw interrupted(words(method), ambiguous, failures.last());
             }
             if (end.passed()) {
-                throw Errors.deadline(ambiguous, failures, cluster.deadline(), words(method));
+                throw ClientErrors.deadline(ambiguous, failures, cluster.deadline(), words(method));
             }
             String endpoint = retries.target();
             try {
@@ -70,31 +70,31 @@ final class Caller {
                 return answer;
             } catch (IllegalStateException e) {
                 // The client was closed meanwhile. That must not hide what an earlier attempt may have done.
-                throw ambiguous ? Errors.unknown(words(method) + ": the client was closed", failures.last()) : e;
+                throw ambiguous ? ClientErrors.unknown(words(method) + ": the client was closed", failures.last()) : e;
             } catch (AttemptException e) {
                 WalnutException last = e.failure;
                 failures.add(endpoint, last, e.leaderAddress);
                 if (Thread.currentThread().isInterrupted()) {
                     throw interrupted(words(method), last.mayHaveBeenApplied() || ambiguous, last);
                 }
-                if (!last.retryable() && !Errors.isRefusal(last)) {
+                if (!last.retryable() && !ClientErrors.isRefusal(last)) {
                     R resolved = ambiguous ? resolve.apply(last) : null;
                     if (resolved != null) {
                         return resolved;
                     }
-                    throw ambiguous ? Errors.afterUnknown(last) : last;
+                    throw ambiguous ? ClientErrors.afterUnknown(last) : last;
                 }
                 ambiguous |= last.mayHaveBeenApplied();
                 WalnutException refusal = retries.finalRefusal(endpoint, last, e.leaderAddress);
                 if (refusal != null) {
-                    throw ambiguous ? Errors.afterUnknown(refusal) : refusal;
+                    throw ambiguous ? ClientErrors.afterUnknown(refusal) : refusal;
                 }
                 long pauseMillis = retries.pauseMillisAfter(endpoint, last, e.leaderAddress);
                 if (pauseMillis == 0) {
                     continue;
                 }
                 if (!end.leavesAnAttemptAfter(pauseMillis)) {
-                    throw Errors.deadline(ambiguous, failures, cluster.deadline(), words(method));
+                    throw ClientErrors.deadline(ambiguous, failures, cluster.deadline(), words(method));
                 }
                 if (!end.sleep(pauseMillis)) {
                     throw interrupted(words(method), ambiguous, last);
@@ -107,10 +107,10 @@ final class Caller {
     private RuntimeException interrupted(String what, boolean mayHaveBeenApplied, @Nullable WalnutException last) {
         if (transport.isClosed()) {
             return mayHaveBeenApplied
-                    ? Errors.unknown(what + ": the client was closed", last)
+                    ? ClientErrors.unknown(what + ": the client was closed", last)
                     : new IllegalStateException("this client is closed", last);
         }
-        return Errors.interrupted(what, mayHaveBeenApplied, last);
+        return ClientErrors.interrupted(what, mayHaveBeenApplied, last);
     }
 
     /** Returns the name of a call in words: "describe log" for {@code DescribeLog}. */
@@ -144,13 +144,15 @@ final class Caller {
             throw new AttemptException(e, "");
         } catch (StatusRuntimeException e) {
             ErrorDetail detail =
-                    e.getTrailers() == null ? null : e.getTrailers().get(Errors.TRAILER);
+                    e.getTrailers() == null ? null : e.getTrailers().get(ClientErrors.TRAILER);
             Status status = e.getStatus();
             boolean sent = tracer.sent() && !READ_ONLY.contains(method) && !method.isSafe();
             if (detail == null && status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
                 Duration within = Duration.ofNanos(timeoutNanos);
                 throw new AttemptException(
-                        tracer.sent() ? Errors.noAnswer(endpoint, sent, within) : Errors.noConnection(endpoint, within),
+                        tracer.sent()
+                                ? ClientErrors.noAnswer(endpoint, sent, within)
+                                : ClientErrors.noConnection(endpoint, within),
                         "");
             }
             throw new AttemptException(

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-class ErrorsTest {
+class ClientErrorsTest {
     static Stream<ErrorCode> codes() {
         return Stream.of(ErrorCode.values())
                 .filter(code -> code != ErrorCode.UNRECOGNIZED && code != ErrorCode.ERROR_CODE_UNSPECIFIED);
@@ -28,7 +28,7 @@ class ErrorsTest {
     }
 
     private static WalnutException failure(ErrorCode code) {
-        return Errors.of(ErrorDetail.newBuilder()
+        return ClientErrors.of(ErrorDetail.newBuilder()
                 .setCode(code)
                 .setMessage("why")
                 .setStartOffset(3)
@@ -58,7 +58,7 @@ class ErrorsTest {
         "INTERNAL, false, true",
     })
     void everyRowSaysWhatTheCallerCanDo(String code, boolean retryable, boolean mayHaveBeenApplied) {
-        WalnutException failure = Errors.of(ErrorDetail.newBuilder()
+        WalnutException failure = ClientErrors.of(ErrorDetail.newBuilder()
                 .setCode(ErrorCode.valueOf("ERROR_CODE_" + code))
                 .build());
         assertThat(failure.retryable()).isEqualTo(retryable);
@@ -67,12 +67,12 @@ class ErrorsTest {
 
     @Test
     void everyCodeIsInTheTable() {
-        assertThat(codes()).containsExactlyInAnyOrderElementsOf(Errors.TABLE.keySet());
+        assertThat(codes()).containsExactlyInAnyOrderElementsOf(ClientErrors.TABLE.keySet());
     }
 
     @Test
     void aCodeOfALaterVersionIsTakenByItsFlags() {
-        WalnutException failure = Errors.of(ErrorDetail.newBuilder()
+        WalnutException failure = ClientErrors.of(ErrorDetail.newBuilder()
                 .setCodeValue(99)
                 .setRetryable(true)
                 .setMayHaveBeenApplied(true)
@@ -96,7 +96,7 @@ class ErrorsTest {
     })
     void aStatusWithoutDetailSaysWhetherTheRequestHadLeft(
             Status.Code status, boolean sent, String code, boolean retryable, boolean mayHaveBeenApplied) {
-        WalnutException failure = Errors.of(status.toStatus(), null, sent, "n1:7420");
+        WalnutException failure = ClientErrors.of(status.toStatus(), null, sent, "n1:7420");
         assertThat(failure.code()).isEqualTo(ErrorCode.valueOf("ERROR_CODE_" + code));
         assertThat(failure.retryable()).isEqualTo(retryable);
         assertThat(failure.mayHaveBeenApplied()).isEqualTo(mayHaveBeenApplied);

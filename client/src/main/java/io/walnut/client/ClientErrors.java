@@ -15,7 +15,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Creates every {@link WalnutException}, from the errors of nodes, of the transport, and of the client itself. */
-final class Errors {
+final class ClientErrors {
     /** The trailer in which a node describes an error. */
     static final Metadata.Key<ErrorDetail> TRAILER =
             Metadata.Key.of("walnut-error-bin", ProtoUtils.metadataMarshaller(ErrorDetail.getDefaultInstance()));
@@ -25,7 +25,7 @@ final class Errors {
 
     static final Map<ErrorCode, Row> TABLE = table();
 
-    private Errors() {}
+    private ClientErrors() {}
 
     private static Map<ErrorCode, Row> table() {
         Map<ErrorCode, Row> table = new EnumMap<>(ErrorCode.class);
@@ -260,7 +260,7 @@ final class Errors {
         return build(ErrorCode.ERROR_CODE_UNAUTHENTICATED, message, false, false, null, cause);
     }
 
-    /** Returns whether a failure is about credentials or rights, on which nodes can differ. */
+    /** Returns whether a failure is about credentials or permissions, on which nodes can differ. */
     static boolean isRefusal(WalnutException failure) {
         return failure instanceof WalnutException.Unauthenticated
                 || failure instanceof WalnutException.PermissionDenied;

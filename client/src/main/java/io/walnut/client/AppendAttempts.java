@@ -11,7 +11,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Stands for all attempts to append a batch, which have the same stamp. The client makes no more of them. */
-record Attempts(String log, ProducerStamp stamp) {
+record AppendAttempts(String log, ProducerStamp stamp) {
     /** Ends the epoch of the stamp, and returns how many records were appended in it from this batch on. */
     long resolve(ClusterAccess cluster, Deadline end) {
         ResolveProducerRequest request = ResolveProducerRequest.newBuilder()
@@ -19,12 +19,12 @@ record Attempts(String log, ProducerStamp stamp) {
                 .setProducer(stamp)
                 .build();
         try {
-            long appended = new Caller(cluster)
+            long appended = new RetryingCaller(cluster)
                     .call(LogServiceGrpc.getResolveProducerMethod(), request, end)
                     .getAppended();
             return Math.max(0, appended - stamp.getSequence());
         } catch (WalnutException e) {
-            throw Errors.afterUnknown(e);
+            throw ClientErrors.afterUnknown(e);
         }
     }
 
@@ -38,11 +38,11 @@ record Attempts(String log, ProducerStamp stamp) {
             String what = "resolving an append to log '" + log + "'";
             try {
                 ProducerStamp stamp = left.get(end.remainingNanos(), TimeUnit.NANOSECONDS);
-                return stamp == null || new Attempts(log, stamp).resolve(cluster, end) > 0;
+                return stamp == null || new AppendAttempts(log, stamp).resolve(cluster, end) > 0;
             } catch (InterruptedException e) {
-                throw Errors.interrupted(what, true, e);
+                throw ClientErrors.interrupted(what, true, e);
             } catch (ExecutionException | TimeoutException e) {
-                throw Errors.unknown(what + ": no node has answered by the deadline; try again later", e);
+                throw ClientErrors.unknown(what + ": no node has answered by the deadline; try again later", e);
             }
         };
     }

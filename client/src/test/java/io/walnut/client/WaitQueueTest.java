@@ -18,8 +18,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** An answer from the cluster wakes the thread that it makes room for, and not every thread that waits. */
-class WaitingLineTest {
+/** An answer from the cluster wakes the thread that it makes capacity for, and not every thread that waits. */
+class WaitQueueTest {
     private static final int THREADS = 200;
     /** To get in, to get the lock, to be answered; and some for the races between them. Waking all of them makes it 40 and more. */
     private static final int MOST_WAITS_PER_APPEND = 12;

@@ -20,7 +20,7 @@ import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
 /** Lets the JDK check the certificate of a node, and puts its objections into words that say what to do. */
-final class NodeTrust extends X509ExtendedTrustManager {
+final class NodeTrustManager extends X509ExtendedTrustManager {
     private static final Integer DNS_NAME = 2;
     private static final Integer IP_ADDRESS = 7;
 
@@ -36,7 +36,7 @@ final class NodeTrust extends X509ExtendedTrustManager {
     }
 
     /** @param authorities null for the trust store of the JVM */
-    NodeTrust(@Nullable Path authorities) throws IOException, GeneralSecurityException {
+    NodeTrustManager(@Nullable Path authorities) throws IOException, GeneralSecurityException {
         KeyStore store = null;
         if (authorities != null) {
             store = KeyStore.getInstance(KeyStore.getDefaultType());

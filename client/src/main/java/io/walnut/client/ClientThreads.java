@@ -3,10 +3,10 @@ package io.walnut.client;
 import java.util.concurrent.ThreadFactory;
 
 /** Creates the threads of a client. None of them keeps the program alive. */
-final class Threads {
+final class ClientThreads {
     private static final ThreadFactory LIGHT = virtualIfAvailable();
 
-    private Threads() {}
+    private ClientThreads() {}
 
     static ThreadFactory daemons(String name) {
         return task -> {
