@@ -55,7 +55,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Closing.</b> After {@link #close}, every other method throws {@link IllegalStateException}.
  */
-public final class Walnut implements AutoCloseable {
+public final class Walnut extends AppendedLogs implements AutoCloseable {
     private static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(30);
     private static final Duration LONGEST_DEADLINE = Duration.ofDays(36_500);
     private static final long TICK_MS = 20;
