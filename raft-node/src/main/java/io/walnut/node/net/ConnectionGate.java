@@ -12,19 +12,19 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The connections of one port. Each begins as a stranger, with little time and memory, until the port's protocol admits it.
- * Thread-safe.
+ * Adds TLS to the connections of one port, and enforces their limits. A connection starts unauthenticated, with tight limits on time
+ * and memory. The port's protocol admits it once the other end has authenticated. Thread-safe.
  */
 public final class ConnectionGate implements AutoCloseable {
     public static final int MOST_STRANGERS = 1024;
-    static final Duration STRANGER_TIME = Duration.ofSeconds(10);
-    /** A caller that causes more refusals is slowed down. */
-    private static final int MISSES_PER_SECOND = 100;
+    static final Duration AUTHENTICATION_TIME = Duration.ofSeconds(10);
+    /** The connections of a caller that is refused more often are read more slowly. */
+    private static final int REFUSALS_PER_SECOND = 100;
 
     private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    final AccessControl guard;
-    /** How refusals name a connection. */
+    final AccessControl access;
+    /** The name of a connection of this port in the audit log and in messages. */
     final String what;
 
     final RateLimitedWarnings warnings = new RateLimitedWarnings(ConnectionGate.class);
@@ -34,88 +34,89 @@ public final class ConnectionGate implements AutoCloseable {
     private final Set<GatedConnection> open = ConcurrentHashMap.newKeySet();
 
     // Guarded by this.
-    private final FairEvictionSet<GatedConnection> strangers = new FairEvictionSet<>(MOST_STRANGERS);
+    private final FairEvictionSet<GatedConnection> unauthenticated = new FairEvictionSet<>(MOST_STRANGERS);
     private final FairEvictionSet<GatedConnection> admitted;
-    private final RateLimiter misses = new RateLimiter(System::nanoTime);
+    private final RateLimiter refusals = new RateLimiter(System::nanoTime);
 
     /**
      * @param port the name of the port, for messages
-     * @param protocol its name in the handshake (ALPN)
-     * @param limit for admitted connections
+     * @param protocol the name of the port's protocol in the TLS handshake (ALPN)
+     * @param limit the maximum number of admitted connections
      */
-    public ConnectionGate(AccessControl guard, String port, String protocol, int limit) {
-        this.guard = guard;
+    public ConnectionGate(AccessControl access, String port, String protocol, int limit) {
+        this.access = access;
         this.what = "a connection (" + port + " port)";
         this.limit = limit;
         this.handshakes = HandshakeQueue.forPort(port);
         this.admitted = new FairEvictionSet<>(limit);
-        this.tls = guard.usesTls() ? new TlsContexts(guard, protocol) : null;
-        guard.afterEachLook(() -> open.forEach(GatedConnection::checkAgain));
+        this.tls = access.usesTls() ? new TlsContexts(access, protocol) : null;
+        access.afterEachLook(() -> open.forEach(GatedConnection::recheckCredentials));
     }
 
-    /** Takes a connection that the port has accepted, in its thread, and puts handlers in front of all others. */
+    /** Registers an accepted connection, and puts the gate's handlers first in its pipeline. Call it in the channel's thread. */
     public GatedConnection enter(Channel channel) {
-        GatedConnection visitor = visitor(channel, (InetSocketAddress) channel.remoteAddress());
+        GatedConnection connection = register(channel, (InetSocketAddress) channel.remoteAddress());
         if (tls != null) {
-            channel.pipeline().addFirst(new IncomingHandshake(visitor, () -> tls.server(channel.alloc()), handshakes));
+            channel.pipeline()
+                    .addFirst(new IncomingHandshake(connection, () -> tls.server(channel.alloc()), handshakes));
         }
-        channel.pipeline().addFirst(visitor.valve);
-        GatedConnection oldest;
+        channel.pipeline().addFirst(connection.throttle);
+        GatedConnection evicted;
         synchronized (this) {
-            oldest = strangers.add(visitor.address(), visitor);
+            evicted = unauthenticated.add(connection.address(), connection);
         }
-        if (oldest != null) {
-            oldest.expel("more than " + MOST_STRANGERS + " connections have not said who they are");
+        if (evicted != null) {
+            evicted.expel("more than " + MOST_STRANGERS + " connections have not said who they are");
         }
-        var timeout =
-                channel.eventLoop().schedule(visitor::closeIfStranger, STRANGER_TIME.toMillis(), TimeUnit.MILLISECONDS);
+        var timeout = channel.eventLoop()
+                .schedule(connection::closeIfUnauthenticated, AUTHENTICATION_TIME.toMillis(), TimeUnit.MILLISECONDS);
         var _ = channel.closeFuture().addListener(_ -> {
             timeout.cancel(false);
-            left(visitor);
+            unregister(connection);
         });
-        return visitor;
+        return connection;
     }
 
-    /** Takes a connection that this node is opening to the same port of another. */
+    /** Registers a connection that this node is opening to the same port of another node. */
     public GatedConnection leave(Channel channel, InetSocketAddress to) {
-        GatedConnection visitor = visitor(channel, to);
+        GatedConnection connection = register(channel, to);
         if (tls != null) {
-            channel.pipeline().addFirst(tls.client(channel.alloc()), new OutgoingHandshake(visitor));
+            channel.pipeline().addFirst(tls.client(channel.alloc()), new OutgoingHandshake(connection));
         }
-        channel.pipeline().addFirst(visitor.valve);
-        return visitor;
+        channel.pipeline().addFirst(connection.throttle);
+        return connection;
     }
 
-    private GatedConnection visitor(Channel channel, @Nullable InetSocketAddress other) {
-        GatedConnection visitor = new GatedConnection(this, channel, other == null ? "" : other.getHostString());
-        open.add(visitor);
-        var _ = channel.closeFuture().addListener(_ -> open.remove(visitor));
-        return visitor;
+    private GatedConnection register(Channel channel, @Nullable InetSocketAddress other) {
+        GatedConnection connection = new GatedConnection(this, channel, other == null ? "" : other.getHostString());
+        open.add(connection);
+        var _ = channel.closeFuture().addListener(_ -> open.remove(connection));
+        return connection;
     }
 
-    void admit(GatedConnection visitor, String owner) {
-        GatedConnection oldest;
+    void admit(GatedConnection connection, String owner) {
+        GatedConnection evicted;
         synchronized (this) {
-            oldest = strangers.remove(visitor) ? admitted.add(owner, visitor) : null;
+            evicted = unauthenticated.remove(connection) ? admitted.add(owner, connection) : null;
         }
-        if (oldest != null) {
-            oldest.expel("the port has more than " + limit
+        if (evicted != null) {
+            evicted.expel("the port has more than " + limit
                     + " connections (limits.connections), and this client has the most");
         }
     }
 
     /** Counts a refusal, and returns for how many nanoseconds its connection should not be read. */
-    synchronized long missed(String owner) {
-        long wait = misses.waitNanos(owner, MISSES_PER_SECOND);
+    synchronized long countRefusal(String owner) {
+        long wait = refusals.waitNanos(owner, REFUSALS_PER_SECOND);
         if (wait < LONGEST_PAUSE_NANOS) {
-            misses.spend(owner, MISSES_PER_SECOND, 1);
+            refusals.spend(owner, REFUSALS_PER_SECOND, 1);
         }
         return wait;
     }
 
-    private synchronized void left(GatedConnection visitor) {
-        admitted.remove(visitor);
-        strangers.remove(visitor);
+    private synchronized void unregister(GatedConnection connection) {
+        admitted.remove(connection);
+        unauthenticated.remove(connection);
     }
 
     public int connections() {

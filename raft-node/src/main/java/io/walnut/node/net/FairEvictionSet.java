@@ -10,7 +10,7 @@ import java.util.SequencedSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A limited set whose elements have owners. When it overflows, the owner of the most loses its oldest. Not thread-safe. */
+/** A bounded set. When it overflows, it evicts the oldest element of the owner that has the most elements. Not thread-safe. */
 final class FairEvictionSet<T> {
     private final int limit;
     private final Map<T, String> owners = new HashMap<>();
@@ -20,7 +20,7 @@ final class FairEvictionSet<T> {
         this.limit = limit;
     }
 
-    /** Returns the element that had to make room, if any. */
+    /** Adds an element, and returns the one that was evicted, if any. */
     @Nullable
     T add(String owner, T element) {
         owners.put(element, owner);

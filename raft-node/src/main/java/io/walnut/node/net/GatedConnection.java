@@ -14,30 +14,30 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** One connection, and what its other end has proved. With TLS, it is refused until a handshake says otherwise. Thread-safe. */
+/** One connection and the identity of its other end. With TLS, all calls are refused until a handshake has succeeded. Thread-safe. */
 public final class GatedConnection {
-    final ReadThrottle valve;
-    private final ConnectionGate door;
+    final ReadThrottle throttle;
+    private final ConnectionGate gate;
     private final Channel channel;
     private final String address;
 
     private volatile @Nullable AccessRefusedException refusal;
     private volatile AccessControl.@Nullable Proof proof;
-    /** Null while it is a stranger. */
+    /** The principal or address that the connection counts against. Null while the connection is unauthenticated. */
     private volatile @Nullable String owner;
 
     private volatile @Nullable String member;
     /** The last caller that was admitted. */
     private volatile @Nullable Caller caller;
-    /** When to close the connection because that caller has lost its token or its rights. Owned by the guard's thread. */
+    /** When to close the connection because that caller has lost its token or its permissions. Owned by the thread of {@link AccessControl}. */
     private @Nullable Instant closeAt;
 
-    GatedConnection(ConnectionGate door, Channel channel, String address) {
-        this.door = door;
+    GatedConnection(ConnectionGate gate, Channel channel, String address) {
+        this.gate = gate;
         this.channel = channel;
         this.address = address;
-        this.valve = new ReadThrottle(channel, this);
-        this.refusal = door.guard.usesTls()
+        this.throttle = new ReadThrottle(channel, this);
+        this.refusal = gate.access.usesTls()
                 ? new AccessRefusedException(
                         "found plaintext, expected TLS 1.3; connect with TLS and the cluster's CA certificate (--tls-dir or --tls-ca)")
                 : null;
@@ -48,10 +48,10 @@ public final class GatedConnection {
         return address;
     }
 
-    /** Called when the handshake has proved that the other end has the key of the first certificate, if there is any. */
-    void showed(List<X509Certificate> chain) {
+    /** Verifies the certificates of the other end, if it sent any. The handshake has proved that it holds the key of the first one. */
+    void handshakeCompleted(List<X509Certificate> chain) {
         try {
-            proof = chain.isEmpty() ? null : door.guard.verify(chain);
+            proof = chain.isEmpty() ? null : gate.access.verify(chain);
             refusal = null;
         } catch (AccessRefusedException e) {
             refusal = e;
@@ -63,16 +63,16 @@ public final class GatedConnection {
         if (refused != null) {
             throw refused;
         }
-        AccessControl.Proof shown = proof;
-        return shown == null ? Principal.ANYONE : shown.who();
+        AccessControl.Proof presented = proof;
+        return presented == null ? Principal.ANYONE : presented.who();
     }
 
-    /** Returns who makes a call on this connection, given the call's authorization header. */
+    /** Returns the identity behind a call on this connection, given the call's authorization header. */
     public Caller identify(@Nullable String authorization) throws AccessRefusedException {
-        return door.guard.identify(certified(), authorization);
+        return gate.access.identify(certified(), authorization);
     }
 
-    /** Lifts the limits for strangers, for as long as this caller or a later one has some right. */
+    /** Lifts the limits for unauthenticated connections. The connection stays open while its latest caller has some permission. */
     public void admit(Caller latest) {
         caller = latest;
         admit(latest.who());
@@ -82,15 +82,15 @@ public final class GatedConnection {
         if (owner == null) {
             String name = who.equals(Principal.ANYONE) ? address : who.toString();
             owner = name;
-            door.admit(this, name);
-            valve.pause(0);
+            gate.admit(this, name);
+            throttle.pause(0);
         }
     }
 
     /** Admits the other end if it is the member with this id. */
     public void admitMember(String id) throws ProtocolException {
         try {
-            door.guard.requireMember(certified(), id);
+            gate.access.requireMember(certified(), id);
             member = id;
             admit(certified());
         } catch (AccessRefusedException e) {
@@ -100,31 +100,31 @@ public final class GatedConnection {
 
     /** Records that a call was refused, slows the connection down if that happens often, and returns the message for the caller. */
     public String refused(String call, AccessRefusedException reason) {
-        valve.pause(door.missed(Objects.requireNonNullElse(owner, address)));
-        return door.guard.refused(address, call, reason);
+        throttle.pause(gate.countRefusal(Objects.requireNonNullElse(owner, address)));
+        return gate.access.refused(address, call, reason);
     }
 
-    /** Reads on, because what the stranger has sent so far was discarded. Counts like a refusal. Call it in the channel's thread. */
+    /** Resumes reading an unauthenticated connection whose input was discarded. Counts as a refusal. Call it in the channel's thread. */
     public void discarded() {
-        valve.refill(door.missed(address));
+        throttle.refill(gate.countRefusal(address));
     }
 
     String refused(AccessRefusedException reason) {
-        return door.guard.refused(address, door.what, reason);
+        return gate.access.refused(address, gate.what, reason);
     }
 
-    /** Closes the connection if its credentials no longer count. The other end connects again, perhaps with new ones. */
-    void checkAgain() {
-        AccessControl.Proof shown = proof;
+    /** Closes the connection if its credentials are no longer valid. The other end can then reconnect with new ones. */
+    void recheckCredentials() {
+        AccessControl.Proof presented = proof;
         String id = member;
-        if (shown != null) {
+        if (presented != null) {
             try {
-                shown.check();
+                presented.check();
                 if (id != null) {
-                    door.guard.requireMember(shown.who(), id);
+                    gate.access.requireMember(presented.who(), id);
                 }
             } catch (AccessRefusedException e) {
-                dismiss(shown.who(), String.valueOf(e.getMessage()));
+                closeRevoked(presented.who(), String.valueOf(e.getMessage()));
                 return;
             }
         }
@@ -132,14 +132,14 @@ public final class GatedConnection {
         if (latest == null || (!latest.hasLapsed() && latest.may(Permission.STATUS, ""))) {
             closeAt = null;
         } else if (closeAt == null) { // its calls are refused already, and the next one may bring a new token
-            closeAt = door.guard.now().plus(ConnectionGate.STRANGER_TIME);
-        } else if (door.guard.now().isAfter(closeAt)) {
-            dismiss(latest.who(), "its access token is no longer valid, or it has lost all rights");
+            closeAt = gate.access.now().plus(ConnectionGate.AUTHENTICATION_TIME);
+        } else if (gate.access.now().isAfter(closeAt)) {
+            closeRevoked(latest.who(), "its access token is no longer valid, or it has lost all rights");
         }
     }
 
-    private void dismiss(Principal who, String reason) {
-        door.guard.dismissed(who, address, door.what, reason);
+    private void closeRevoked(Principal who, String reason) {
+        gate.access.dismissed(who, address, gate.what, reason);
         close();
     }
 
@@ -147,7 +147,7 @@ public final class GatedConnection {
     public void expel(String reason) {
         String message = refused(new AccessRefusedException(reason));
         if (!isStranger()) {
-            door.warnings.warn(message + "; the connection was that of " + owner);
+            gate.warnings.warn(message + "; the connection was that of " + owner);
         }
         close();
     }
@@ -156,16 +156,16 @@ public final class GatedConnection {
         return owner == null;
     }
 
-    void closeIfStranger() {
+    void closeIfUnauthenticated() {
         if (isStranger()) {
             close();
         }
     }
 
-    /** Goes past the handlers, which would wait for open calls. */
+    /** Closes the socket directly. The protocol's handlers would wait for open calls. */
     void close() {
-        valve.inThread(() -> {
-            ChannelHandlerContext first = channel.pipeline().context(valve);
+        throttle.inThread(() -> {
+            ChannelHandlerContext first = channel.pipeline().context(throttle);
             if (first != null) {
                 var _ = first.close();
             }

@@ -22,10 +22,10 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Does the TLS handshake of an accepted connection in the {@link HandshakeQueue}, and then puts Netty's handler in its own place.
+ * Does the TLS handshake of an accepted connection in the {@link HandshakeQueue}, and then replaces itself with Netty's handler.
  * That handler would sign and verify in the thread of the socket, which also serves appends or heartbeats.
  *
- * <p>A connection in plaintext is let through as a refused visitor, so that the port can say why in the caller's own protocol.
+ * <p>A plaintext connection is passed on with all its calls refused, so that the port can give the reason in the caller's protocol.
  */
 final class IncomingHandshake extends ChannelDuplexHandler {
     private static final byte TLS_HANDSHAKE = 0x16;
@@ -34,25 +34,25 @@ final class IncomingHandshake extends ChannelDuplexHandler {
 
     private record Write(Object bytes, ChannelPromise promise) {}
 
-    private final GatedConnection visitor;
+    private final GatedConnection connection;
     private final Supplier<SslHandler> handlers;
     private final HandshakeQueue queue;
 
     // Owned by the channel's thread.
     /** What the port writes before the handshake has ended. */
     private final Queue<Write> held = new ArrayDeque<>();
-    /** On the heap, so it needs no release. The valve bounds it. */
+    /** On the heap, so it needs no release. {@link ReadThrottle} bounds its size. */
     private final ByteBuf received = Unpooled.buffer(0);
 
     private @Nullable Step pending;
     private boolean begun;
     private boolean inputEnded;
 
-    /** Made by the first step. Belongs to the pending step, if there is one. */
+    /** Created by the first step. Belongs to the pending step, if there is one. */
     private @Nullable SslHandler tls;
 
-    IncomingHandshake(GatedConnection visitor, Supplier<SslHandler> handlers, HandshakeQueue queue) {
-        this.visitor = visitor;
+    IncomingHandshake(GatedConnection connection, Supplier<SslHandler> handlers, HandshakeQueue queue) {
+        this.connection = connection;
         this.handlers = handlers;
         this.queue = queue;
     }
@@ -88,7 +88,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
     @Override
     public void channelInactive(ChannelHandlerContext context) {
         if (pending != null && !begun) { // a later step may have an alert that says why
-            queue.remove(visitor.address(), pending);
+            queue.remove(connection.address(), pending);
         }
         inputEnded = true;
         advance(context);
@@ -110,7 +110,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
         }
         if (recordBytes(received) > 0) {
             pending = new Step(context, received.copy());
-            queue.add(visitor.address(), pending, begun);
+            queue.add(connection.address(), pending, begun);
         } else if (inputEnded) {
             giveUp();
         }
@@ -130,7 +130,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
             ReferenceCountUtil.release(tls.engine());
             tls = null;
         }
-        visitor.close();
+        connection.close();
     }
 
     /** Gives the engine one record at a time, so that it takes no data that follows the handshake. */
@@ -152,12 +152,12 @@ final class IncomingHandshake extends ChannelDuplexHandler {
                 tls = Objects.requireNonNullElseGet(tls, handlers);
                 feed(tls.engine());
                 if (finished) {
-                    visitor.showed(OutgoingHandshake.chain(tls));
+                    connection.handshakeCompleted(OutgoingHandshake.chain(tls));
                 }
             } catch (SSLException | RuntimeException | Error e) {
                 failure = e;
             }
-            visitor.valve.inThread(this::done);
+            connection.throttle.inThread(this::done);
         }
 
         private void feed(SSLEngine engine) throws SSLException {
@@ -208,7 +208,7 @@ final class IncomingHandshake extends ChannelDuplexHandler {
             received.skipBytes(input.readerIndex());
             var _ = context.writeAndFlush(output);
             if (failure != null) {
-                String message = visitor.refused(new AccessRefusedException(OutgoingHandshake.reason(failure)));
+                String message = connection.refused(new AccessRefusedException(OutgoingHandshake.reason(failure)));
                 if (context.channel().isOpen()) {
                     context.fireExceptionCaught(new ProtocolException(message));
                 }

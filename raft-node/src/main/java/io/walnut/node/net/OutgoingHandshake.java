@@ -14,13 +14,13 @@ import java.util.Locale;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 
-/** Tells the visitor how the handshake of a connection that this node has opened ended. */
+/** Passes the result of the TLS handshake of an outgoing connection to its {@link GatedConnection}. */
 final class OutgoingHandshake extends ChannelInboundHandlerAdapter {
-    private final GatedConnection visitor;
+    private final GatedConnection connection;
     private boolean failed;
 
-    OutgoingHandshake(GatedConnection visitor) {
-        this.visitor = visitor;
+    OutgoingHandshake(GatedConnection connection) {
+        this.connection = connection;
     }
 
     @Override
@@ -28,11 +28,11 @@ final class OutgoingHandshake extends ChannelInboundHandlerAdapter {
         if (!(event instanceof SslHandshakeCompletionEvent done)) {
             context.fireUserEventTriggered(event);
         } else if (done.isSuccess()) {
-            visitor.showed(chain(context.pipeline().get(SslHandler.class)));
+            connection.handshakeCompleted(chain(context.pipeline().get(SslHandler.class)));
         } else if (done.cause() instanceof SSLException failure) {
             failed = true;
             context.fireExceptionCaught(
-                    new ProtocolException(visitor.refused(new AccessRefusedException(reason(failure)))));
+                    new ProtocolException(connection.refused(new AccessRefusedException(reason(failure)))));
         }
     }
 

@@ -39,7 +39,7 @@ public final class PortThreads implements AutoCloseable {
         return Epoll.isAvailable() ? new EpollServerSocketChannel() : new NioServerSocketChannel();
     }
 
-    /** Does not wait long, because a disk may hold a thread. */
+    /** Waits for at most a second, because a thread may be blocked on a disk. */
     @Override
     public void close() {
         boolean _ = group.shutdownGracefully(0, 0, TimeUnit.SECONDS).awaitUninterruptibly(1, TimeUnit.SECONDS);

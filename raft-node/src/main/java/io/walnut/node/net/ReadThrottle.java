@@ -10,26 +10,26 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Stops reading a connection: for a pause, and while a stranger has sent more than it needs to say who it is. */
+/** Stops reading from a connection during a pause, or when it has sent more bytes than authentication needs and is not yet admitted. */
 final class ReadThrottle extends ChannelDuplexHandler {
-    private static final int STRANGER_BYTES = 64 << 10;
-    /** For the call in those bytes to be admitted or refused. */
+    private static final int UNAUTHENTICATED_BYTES = 64 << 10;
+    /** The time that the node has to admit or refuse the call in those bytes, before the connection is closed. */
     private static final Duration DECISION_TIME = Duration.ofSeconds(2);
 
     private final Channel channel;
-    private final GatedConnection visitor;
+    private final GatedConnection connection;
 
     // Owned by the channel's thread.
     private long received;
     private boolean paused;
     private @Nullable Future<?> decision;
 
-    ReadThrottle(Channel channel, GatedConnection visitor) {
+    ReadThrottle(Channel channel, GatedConnection connection) {
         this.channel = channel;
-        this.visitor = visitor;
+        this.connection = connection;
     }
 
-    /** Reads on after this time, as far as the visitor may send. Any thread may call it. */
+    /** Pauses reading for this time, and then resumes it unless the byte limit is reached. Any thread may call it. */
     void pause(long nanos) {
         inThread(() -> {
             if (nanos > 0 && !paused) {
@@ -47,7 +47,7 @@ final class ReadThrottle extends ChannelDuplexHandler {
         });
     }
 
-    /** Lets a stranger send as much again, after a pause. Only the channel's thread may call it. */
+    /** Resets the byte limit, and resumes reading after a pause. Only the channel's thread may call it. */
     void refill(long pauseNanos) {
         received = 0;
         cancelDecision();
@@ -78,7 +78,7 @@ final class ReadThrottle extends ChannelDuplexHandler {
     }
 
     private boolean isFull() {
-        return received >= STRANGER_BYTES && visitor.isStranger();
+        return received >= UNAUTHENTICATED_BYTES && connection.isStranger();
     }
 
     private void adjust() {
@@ -89,7 +89,7 @@ final class ReadThrottle extends ChannelDuplexHandler {
     public void channelRead(ChannelHandlerContext context, Object bytes) {
         if (isFull()) { // Netty reads to the end once the other side has shut down its output
             ((ByteBuf) bytes).release();
-            visitor.close();
+            connection.close();
             return;
         }
         received += ((ByteBuf) bytes).readableBytes();
@@ -97,11 +97,11 @@ final class ReadThrottle extends ChannelDuplexHandler {
         if (isFull()) {
             adjust();
             decision = context.executor()
-                    .schedule(visitor::closeIfStranger, DECISION_TIME.toMillis(), TimeUnit.MILLISECONDS);
+                    .schedule(connection::closeIfUnauthenticated, DECISION_TIME.toMillis(), TimeUnit.MILLISECONDS);
         }
     }
 
-    /** Decoders ask for more on their own. */
+    /** Drops read requests while reading is stopped, because decoders make them even if auto-read is off. */
     @Override
     public void read(ChannelHandlerContext context) {
         if (channel.config().isAutoRead()) {

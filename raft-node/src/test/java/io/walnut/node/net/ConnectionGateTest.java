@@ -17,16 +17,16 @@ import org.junit.jupiter.api.Test;
 
 /** The limits of a port, on connections whose time the test moves. */
 class ConnectionGateTest {
-    private final ConnectionGate door = new ConnectionGate(AccessControl.plaintext("n1"), "client", "h2", 3);
+    private final ConnectionGate gate = new ConnectionGate(AccessControl.plaintext("n1"), "client", "h2", 3);
 
     private final class Connection extends EmbeddedChannel {
-        final GatedConnection visitor;
+        final GatedConnection gated;
         private final String host;
 
         Connection(String host) {
             this.host = host;
             freezeTime();
-            visitor = door.enter(this);
+            gated = gate.enter(this);
         }
 
         @Override
@@ -35,7 +35,7 @@ class ConnectionGateTest {
         }
 
         Connection as(String name) {
-            visitor.admit(new Principal(Principal.Role.CLIENT, name));
+            gated.admit(new Principal(Principal.Role.CLIENT, name));
             return this;
         }
 
@@ -52,14 +52,14 @@ class ConnectionGateTest {
     }
 
     @Test
-    void aStrangerHasTenSeconds() {
+    void anUnauthenticatedConnectionIsClosedAfterTenSeconds() {
         assertThat(new Connection("a").after(9).isOpen()).isTrue();
         assertThat(new Connection("a").after(10).isOpen()).isFalse();
         assertThat(new Connection("a").as("x").after(100).isOpen()).isTrue();
     }
 
     @Test
-    void aStrangerIsNotReadBeyond64KiBUntilItIsAdmitted() {
+    void aConnectionIsNotReadBeyond64KiBUntilItIsAdmitted() {
         assertThat(new Connection("a").sending(65_535).config().isAutoRead()).isTrue();
         assertThat(new Connection("a").sending(65_536).config().isAutoRead()).isFalse();
         assertThat(new Connection("a").sending(65_536).after(2).isOpen()).isFalse();
@@ -69,7 +69,7 @@ class ConnectionGateTest {
     }
 
     @Test
-    void aFloodOfStrangersDisplacesOnlyItsOwn() {
+    void aFloodOfUnauthenticatedConnectionsEvictsOnlyThoseOfItsAddress() {
         List<Connection> others = List.of(new Connection("b"), new Connection("a").as("x"));
         List<Connection> flood =
                 Stream.generate(() -> new Connection("a")).limit(2_000).toList();
@@ -88,15 +88,15 @@ class ConnectionGateTest {
                 .toList();
 
         assertThat(all).map(Connection::isOpen).containsExactly(true, false, false, true, true);
-        assertThat(door.connections()).isEqualTo(3);
+        assertThat(gate.connections()).isEqualTo(3);
     }
 
     @Test
     void manyRefusalsPauseTheirOwnConnection() {
         Connection flood = new Connection("a").as("x");
         Connection other = new Connection("a").as("y");
-        IntStream.range(0, 10_000).forEach(_ -> flood.visitor.refused("Read", new AccessRefusedException("no")));
-        other.visitor.refused("Read", new AccessRefusedException("no"));
+        IntStream.range(0, 10_000).forEach(_ -> flood.gated.refused("Read", new AccessRefusedException("no")));
+        other.gated.refused("Read", new AccessRefusedException("no"));
 
         assertThat(flood.config().isAutoRead()).isFalse();
         assertThat(other.config().isAutoRead()).isTrue();
@@ -104,9 +104,9 @@ class ConnectionGateTest {
     }
 
     @Test
-    void aStrangerWhoseBytesWereDiscardedIsReadOnForItsTenSeconds() {
+    void discardedBytesResetTheByteLimitButNotTheTimeout() {
         Connection refused = new Connection("a").sending(65_536);
-        refused.visitor.discarded();
+        refused.gated.discarded();
 
         assertThat(refused.after(9).sending(65_535).config().isAutoRead() && refused.isOpen())
                 .isTrue();

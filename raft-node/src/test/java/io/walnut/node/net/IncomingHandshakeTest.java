@@ -35,8 +35,8 @@ class IncomingHandshakeTest {
     void theQueueDoesTheWorkAndNoByteIsLostAtTheHandOver(
             SslProvider ours, SslProvider theirs, int readBytes, @TempDir Path directory) throws Exception {
         var config = new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none"));
-        try (AccessControl guard = AccessControl.start(config, new NodeMetrics(), InstantSource.system())) {
-            var own = guard.certificates();
+        try (AccessControl access = AccessControl.start(config, new NodeMetrics(), InstantSource.system())) {
+            var own = access.certificates();
             var ca = directory.resolve("ca/ca.crt").toFile();
             SslContext server = SslContextBuilder.forServer(own.key(), own.chain())
                     .sslProvider(ours)
@@ -44,11 +44,11 @@ class IncomingHandshakeTest {
                     .clientAuth(ClientAuth.OPTIONAL)
                     .protocols("TLSv1.3")
                     .build();
-            GatedConnection visitor = new GatedConnection(new ConnectionGate(guard, "peer", "h2", 1), node, "a");
+            GatedConnection connection = new GatedConnection(new ConnectionGate(access, "peer", "h2", 1), node, "a");
             node.pipeline()
                     .addLast(
-                            visitor.valve,
-                            new IncomingHandshake(visitor, () -> server.newHandler(node.alloc()), handshakes));
+                            connection.throttle,
+                            new IncomingHandshake(connection, () -> server.newHandler(node.alloc()), handshakes));
             EmbeddedChannel client = new EmbeddedChannel(SslContextBuilder.forClient()
                     .sslProvider(theirs)
                     .trustManager(ca)
@@ -69,7 +69,7 @@ class IncomingHandshakeTest {
                 pass(client, node, readBytes);
             }
 
-            assertThat(visitor.identify(null).who()).hasToString("peer:n1");
+            assertThat(connection.identify(null).who()).hasToString("peer:n1");
             assertThat(joined(node.inboundMessages()).toString(UTF_8)).isEqualTo("request");
             assertThat(joined(client.inboundMessages()).toString(UTF_8)).isEqualTo("settings");
         }
