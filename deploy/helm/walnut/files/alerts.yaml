@@ -152,7 +152,7 @@ groups:
           severity: critical
         annotations:
           summary: A member's disk is full.
-          description: Member {{ $labels.member }} has no room for the next segment. Add room, or trim or remove logs.
+          description: Member {{ $labels.member }} has no free space for the next segment. Add disk space, or trim or remove logs.
           runbook_url: docs/operate/runbooks.md#walnutalarmnospace
       - alert: WalnutAlarmDamage
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="damage"}) > 0

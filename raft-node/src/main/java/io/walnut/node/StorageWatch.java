@@ -83,17 +83,18 @@ final class StorageWatch implements AutoCloseable {
         refuse(
                 disks.majorityHasSpace()
                         ? ""
-                        : "the disks of " + String.join(", ", disks.full()) + " are full, and a record needs room on "
+                        : "the disks of " + String.join(", ", disks.full()) + " are full, and a record needs space on "
                                 + disks.majority()
                                 + " of " + disks.voters()
-                                + " nodes; free or add room there, or trim or remove logs, which frees whole segments within about ten"
-                                + " seconds. Reads continue, and appends resume as soon as there is room");
+                                + " nodes; free or add space there, or trim or remove logs, which frees whole segments within about ten"
+                                + " seconds. Reads continue, and appends resume as soon as there is space");
     }
 
     private void refuse(String why) {
         if (refusing != !why.isEmpty()) {
             refusing = !why.isEmpty();
-            LOG.info("{}", refusing ? "refusing appends: " + why : "accepting appends again: a majority has room");
+            LOG.info(
+                    "{}", refusing ? "refusing appends: " + why : "accepting appends again: a majority has free space");
         }
         logs.groupFull(why);
     }

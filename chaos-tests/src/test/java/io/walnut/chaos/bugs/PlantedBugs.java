@@ -238,7 +238,7 @@ final class PlantedBugs {
                         suite("raft-node", "io.walnut.node.raft.repair.RepairResponseTest")),
                 bug("damaged-member-votes", BIT_ROT_LOG, suite("raft-node", "io.walnut.node.raft.DamagedTailTest")),
                 bug("cleaner-drops-live-entries", suite("raft-node", "io.walnut.node.CleanerTest")),
-                bug("hung-leader-stays", FaultClass.HUNG_DISK, suite("raft-node", "io.walnut.node.raft.SickDiskTest")),
+                bug("hung-leader-stays", FaultClass.HUNG_DISK, suite("raft-node", "io.walnut.node.raft.SlowDiskTest")),
                 bug(
                         "stop-without-handover",
                         FaultClass.ROLLING_RESTART,

@@ -135,7 +135,7 @@ class FullDiskTest {
 
         assertThat(LogContent.leader(walnut)).isNotEqualTo(full);
         assertThat(program("cluster", "status").expect(0).out()).contains(" full ");
-        assertThat(output(full)).contains("storage=full", "free or add room");
+        assertThat(output(full)).contains("storage=full", "free or add space");
 
         Files.delete(ballast);
         Await.until(full + " says that it has room", () -> !saysFull(full));
@@ -227,7 +227,7 @@ class FullDiskTest {
         program("--deadline", "8s", "append", LOG, file.toString())
                 .expect(4)
                 .says("no line is acknowledged", "no other line of this run is in the log")
-                .says("full", "free or add room", "trim or remove logs");
+                .says("full", "free or add space", "trim or remove logs");
         create.await(LIMIT).expect(4).says("full");
         Await.until("a leader", () -> !walnut.status().leaderId().isEmpty());
         assertThat(walnut.createLogIfAbsent(LOG).endOffset()).isEqualTo(appended.size());

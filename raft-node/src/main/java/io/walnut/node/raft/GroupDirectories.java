@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 
 /** Finds the groups that have a directory, and refuses a start on the wrong one. */
 public final class GroupDirectories {
-    private static final Pattern NAME = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
+    private static final Pattern GROUP_ID = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
 
     private GroupDirectories() {}
 
@@ -23,7 +23,7 @@ public final class GroupDirectories {
         }
         try (Stream<Path> children = Files.list(directory)) {
             return children.map(child -> child.getFileName().toString())
-                    .filter(NAME.asMatchPredicate())
+                    .filter(GROUP_ID.asMatchPredicate())
                     .map(UUID::fromString)
                     .toList();
         }
@@ -31,10 +31,10 @@ public final class GroupDirectories {
 
     static void check(RaftOptions options) throws IOException {
         List<UUID> groups = in(options.directory());
-        for (UUID found : groups) {
+        for (UUID existing : groups) {
             // Ratis would start every group that it finds.
-            if (!found.equals(options.groupId())) {
-                throw refusal(options, found);
+            if (!existing.equals(options.groupId())) {
+                throw refusal(options, existing);
             }
         }
         // A member that is alone asks for no votes, so nothing else would keep it from leading.
@@ -48,9 +48,9 @@ public final class GroupDirectories {
         }
     }
 
-    private static IOException refusal(RaftOptions options, UUID found) {
+    private static IOException refusal(RaftOptions options, UUID existing) {
         Path directory = options.directory();
-        return switch (GroupKind.of(found)) {
+        return switch (GroupKind.of(existing)) {
             case EMBEDDED ->
                 new IOException(directory + " holds embedded logs, not those of a cluster; run 'walnut promote' first");
             case PROMOTING ->
@@ -62,7 +62,7 @@ public final class GroupDirectories {
                         : new StartRefusedException(
                                 StartRefusedException.Reason.FOREIGN_DIRECTORY,
                                 directory,
-                                "holds the log of another cluster: found the group " + found + ", expected "
+                                "holds the log of another cluster: found the group " + existing + ", expected "
                                         + options.groupId());
         };
     }

@@ -168,8 +168,8 @@ public final class GroupStorage implements StateStorage {
                     .getLogData()
                     .asReadOnlyByteBuffer();
         }
-        ByteBuffer entry =
-                damage.noticing(lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
+        ByteBuffer entry = damage.readOrRecord(
+                lsn, () -> release == null ? wal().read(lsn).payload() : wal().borrow(lsn, release));
         if (!entry.hasRemaining()) {
             throw new AcceptedLossException(lsn);
         }

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 
-/** Carries what members report about themselves over the peer port, with or without a leader. Thread-safe. */
+/** Lets members ask each other for a status report over the peer port, with or without a leader. Thread-safe. */
 public final class MemberReports {
     private static final String REQUEST = "report";
 

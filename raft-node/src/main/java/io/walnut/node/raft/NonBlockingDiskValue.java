@@ -11,7 +11,7 @@ import org.slf4j.LoggerFactory;
 /** Reads a value from the disk for callers that must answer even while the disk hangs. Uses at most one thread. Thread-safe. */
 final class NonBlockingDiskValue<T> {
     private static final Logger LOG = LoggerFactory.getLogger(NonBlockingDiskValue.class);
-    private static final Duration PATIENCE = Duration.ofMillis(250);
+    private static final Duration READ_TIMEOUT = Duration.ofMillis(250);
 
     @FunctionalInterface
     interface Read<T> {
@@ -32,7 +32,7 @@ final class NonBlockingDiskValue<T> {
     Optional<T> latest() {
         Thread started = startReading();
         if (started != null) {
-            Uninterruptibles.joinUninterruptibly(started, PATIENCE);
+            Uninterruptibles.joinUninterruptibly(started, READ_TIMEOUT);
         }
         return Optional.ofNullable(value);
     }
@@ -50,7 +50,7 @@ final class NonBlockingDiskValue<T> {
         try {
             value = read.get();
         } catch (IOException | RuntimeException e) { // a newer snapshot may have replaced the files
-            LOG.debug("cannot read a figure from the disk", e);
+            LOG.debug("cannot read a value from the disk", e);
         }
     }
 }

@@ -20,7 +20,7 @@ public final class RaftKeys {
     /** Upper limit for what Ratis adds to a command in an entry: ids, term, index and lengths. */
     static final int ENTRY_OVERHEAD_BYTES = 4 * 1024;
 
-    /** Additional room in a WAL batch for the headers of the at most 4,096 entries of one AppendEntries request. */
+    /** Additional space in a WAL batch for the headers of the at most 4,096 entries of one AppendEntries request. */
     static final int BATCH_SLACK_BYTES = 256 * 1024;
 
     /** More than is needed to keep the disk busy, but less than the log caches in memory. */
@@ -56,8 +56,8 @@ public final class RaftKeys {
     private static void network(RaftProperties keys, RaftOptions options) {
         boolean embedded = GroupKind.of(options.groupId()) == GroupKind.EMBEDDED;
         keys.set("raft.rpc.type", (embedded ? NoPeersRpc.class : WalnutRpc.class).getName());
-        // In this pool a follower answers heartbeats and applies entries. A cached pool with a size would have one
-        // thread.
+        // In this pool a follower answers heartbeats and applies entries.
+        // A cached pool with a size would have only one thread.
         RaftServerConfigKeys.ThreadPool.setServerCached(keys, false);
         RaftServerConfigKeys.ThreadPool.setServerSize(keys, 2);
     }
@@ -68,8 +68,8 @@ public final class RaftKeys {
         // A range up to twice the minimum keeps two members from becoming candidates at the same time.
         RaftServerConfigKeys.Rpc.setTimeoutMin(keys, millis(min));
         RaftServerConfigKeys.Rpc.setTimeoutMax(keys, millis(2 * min));
-        // When a cluster starts, there is no leader whose silence must be waited out. A single node has no rivals
-        // either.
+        // When a cluster starts, there is no leader to wait for.
+        // A single node has no competing candidates either.
         long first = options.peers().size() == 1 && !options.seeds().joins() ? ALONE.toMillis() : min;
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(keys, millis(first / 3));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(keys, millis(first));
@@ -93,8 +93,8 @@ public final class RaftKeys {
         // Ratis 3.3.0 then appends in the thread of the RPC. This saves two thread switches, and avoids a chain of
         // futures in which one failure makes all later appends fail. LeaderRequest depends on it.
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(keys, false);
-        // CommitMarks writes these entries instead, and fewer. Ratis's own updater needs them, because it misses
-        // commits.
+        // CommitMarks writes these entries instead, and fewer.
+        // Ratis's own updater needs them, because it misses commits.
         RaftServerConfigKeys.Log.setLogMetadataEnabled(keys, GroupStorage.usesStockLog());
         // A dead follower must not keep the log from being purged. It is sent a snapshot when it returns.
         RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(keys, true);

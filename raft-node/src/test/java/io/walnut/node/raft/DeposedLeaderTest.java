@@ -115,7 +115,7 @@ class DeposedLeaderTest {
 
     /** It asks the leader, and a leader that is not ready has nothing to tell. */
     @Test
-    void nobodyIsToldAnythingByALeaderThatIsNotReady() throws Exception {
+    void aLeaderThatIsNotReadyConfirmsNoRead() throws Exception {
         awaitQuiet(append(leader, "before"));
         gate.holdAnswersTo(second);
         elect(second, leader);

@@ -39,7 +39,7 @@ public final class GatedStorage extends ForwardingStorage {
         set(false, true);
     }
 
-    /** Whether there is no room for another file from now on; there was some for the first segment. */
+    /** Sets whether creating a file fails for lack of space. */
     public void full(boolean now) throws InterruptedException {
         lock.lock();
         try {
@@ -53,7 +53,7 @@ public final class GatedStorage extends ForwardingStorage {
     @Override
     public StorageFile create(String name) throws IOException {
         if (full) {
-            throw new StorageFullException("no room for " + name + " (planted)");
+            throw new StorageFullException("no space for " + name + " (planted)");
         }
         return super.create(name);
     }

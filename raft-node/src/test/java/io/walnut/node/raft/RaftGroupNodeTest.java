@@ -72,7 +72,7 @@ class RaftGroupNodeTest {
 
     /** 24 MiB in segments of 4, fewer entries than are preserved for others: a snapshot alone would give nothing back. */
     @Test
-    void whatIsTrimmedComesBackWithOneSnapshotWhenRoomIsMade() throws Exception {
+    void oneSnapshotFreesTheSpaceOfTrimmedEntries() throws Exception {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 1)) {
             for (int i = 0; i < 12; i++) {
                 cluster.submit("x".repeat(1 << 20));
@@ -119,7 +119,7 @@ class RaftGroupNodeTest {
     }
 
     @Test
-    void damageIsToldOncePerPlace() throws Exception {
+    void damageIsLoggedOncePerPlace() throws Exception {
         try (LoopbackCluster cluster = LoopbackCluster.started(directory, 1)) {
             long damaged = cluster.submit("x".repeat(1 << 20)).index();
             long good = cluster.submit("x".repeat(1 << 20)).index();
@@ -220,7 +220,7 @@ class RaftGroupNodeTest {
     }
 
     @Test
-    void whoHearsPeersFirstMayHandOnWhatTheySayInAnotherThread() throws Exception {
+    void anInterceptorMayPassPeerRequestsOnInAnotherThread() throws Exception {
         Postman postman = new Postman();
         try (LoopbackCluster cluster =
                 LoopbackCluster.started(directory, 3, options -> options.withPeerCalls(List.of(postman)))) {

@@ -57,10 +57,10 @@ class ReadBarrierBench {
     private static String run(String what, RaftGroupNode node, int inFlight, long seconds) throws InterruptedException {
         ConcurrentHistogram micros = new ConcurrentHistogram(TimeUnit.MINUTES.toMicros(1), 3);
         AtomicLong failed = new AtomicLong();
-        Semaphore room = new Semaphore(inFlight);
+        Semaphore permits = new Semaphore(inFlight);
         long begin = System.nanoTime();
         while (System.nanoTime() - begin < TimeUnit.SECONDS.toNanos(seconds)) {
-            room.acquire();
+            permits.acquire();
             long asked = System.nanoTime();
             CompletableFuture<?> _ = node.readBarrier().whenComplete((_, failure) -> {
                 if (failure == null) {
@@ -68,10 +68,10 @@ class ReadBarrierBench {
                 } else {
                     failed.incrementAndGet();
                 }
-                room.release();
+                permits.release();
             });
         }
-        room.acquire(inFlight);
+        permits.acquire(inFlight);
         double took = (System.nanoTime() - begin) / 1e9;
         return String.format(
                 Locale.ROOT,

@@ -76,10 +76,10 @@ class StockRatisBench {
         Message record = Message.valueOf(ByteString.copyFrom(new byte[bytes]));
         ConcurrentHistogram micros = new ConcurrentHistogram(TimeUnit.MINUTES.toMicros(1), 3);
         AtomicLong failed = new AtomicLong();
-        Semaphore room = new Semaphore(inFlight);
+        Semaphore permits = new Semaphore(inFlight);
         long begin = System.nanoTime();
         while (System.nanoTime() - begin < TimeUnit.SECONDS.toNanos(seconds)) {
-            room.acquire();
+            permits.acquire();
             long sent = System.nanoTime();
             CompletableFuture<?> _ = client.async().send(record).whenComplete((reply, failure) -> {
                 if (failure != null || !reply.isSuccess()) {
@@ -87,10 +87,10 @@ class StockRatisBench {
                 } else {
                     micros.recordValue(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - sent));
                 }
-                room.release();
+                permits.release();
             });
         }
-        room.acquire(inFlight);
+        permits.acquire(inFlight);
         double took = (System.nanoTime() - begin) / 1e9;
         return String.format(
                 Locale.ROOT,

@@ -191,7 +191,7 @@ public final class Cleaner {
                             if (index >= run.to) {
                                 return null;
                             }
-                            WalRecord entry = store.damage().noticing(index, () -> wal.read(index));
+                            WalRecord entry = store.damage().readOrRecord(index, () -> wal.read(index));
                             pace.accept(entry.payload().remaining());
                             return entry;
                         },

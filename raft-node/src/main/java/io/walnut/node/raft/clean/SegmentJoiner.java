@@ -142,7 +142,7 @@ final class SegmentJoiner {
             } catch (WalGapException e) {
                 next = e.gap().lsns().to(); // it stays a gap
             } catch (WalCorruptException | WalIoException e) {
-                return damage.noticing(next, () -> {
+                return damage.readOrRecord(next, () -> {
                     throw e;
                 });
             }

@@ -153,7 +153,7 @@ final class SegmentUsage implements LogIndex.Listener {
         long entries = 0;
         for (long next = live.next(lsns.from(), lsns.to()); next < lsns.to(); next = live.next(next + 1, lsns.to())) {
             long index = next;
-            bytes += damage.noticing(index, () -> wal.sealedFiles().bytesOf(index));
+            bytes += damage.readOrRecord(index, () -> wal.sealedFiles().bytesOf(index));
             entries++;
         }
         row.liveBytes = bytes;

@@ -24,7 +24,7 @@ public final class ClusterClock {
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /** How long a majority that disagrees waits for the other voters. A caller waits at most twice as long. */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long DISAGREEMENT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
      * The time of the cluster.
@@ -111,7 +111,7 @@ public final class ClusterClock {
         Optional<Time> time = now();
         for (long begin = nanoClock.getAsLong(); time.isEmpty(); time = now()) {
             if (source.survey() == null
-                    || nanoClock.getAsLong() - begin >= 2 * PATIENCE_NANOS
+                    || nanoClock.getAsLong() - begin >= 2 * DISAGREEMENT_WAIT_NANOS
                     || Thread.currentThread().isInterrupted()) {
                 break;
             }
@@ -160,7 +160,7 @@ public final class ClusterClock {
             return Optional.empty();
         }
         Time time = median(clocks, majority, now);
-        if (!time.agreed && moreToCome && now.nanos - askingSinceNanos < PATIENCE_NANOS) {
+        if (!time.agreed && moreToCome && now.nanos - askingSinceNanos < DISAGREEMENT_WAIT_NANOS) {
             return Optional.empty();
         }
         last = new Decision(now, time);

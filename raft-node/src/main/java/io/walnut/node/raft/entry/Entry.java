@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A serialized {@code LogEntryProto}, as the WAL stores it and the sockets carry it. Its bytes are valid while its {@link RefCount} has a
- * holder. A method that is passed an entry borrows it until it returns; one that returns an entry makes the caller a holder. Ratis
- * never says when it drops an object, so it gets only what {@link #parse} returns. Thread-safe.
+ * holder. A method that is passed an entry may use it only until it returns. If a method returns an entry, the caller must release it.
+ * Ratis never says when it drops an object, so it gets only what {@link #parse} returns. Thread-safe.
  */
 public final class Entry implements AutoCloseable {
     private final long term;
@@ -26,22 +26,22 @@ public final class Entry implements AutoCloseable {
     private final @Nullable LogEntryProto source;
 
     private Entry(ByteBuffer bytes, RefCount memory, @Nullable LogEntryProto source) {
-        long foundTerm = 0;
-        long foundIndex = 0;
-        LogEntryBodyCase foundKind = LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
+        long parsedTerm = 0;
+        long parsedIndex = 0;
+        LogEntryBodyCase parsedKind = LogEntryBodyCase.LOGENTRYBODY_NOT_SET;
         for (ProtoFieldScanner field = new ProtoFieldScanner(bytes); field.next(); ) {
             switch (field.number()) {
-                case LogEntryProto.TERM_FIELD_NUMBER -> foundTerm = field.value();
-                case LogEntryProto.INDEX_FIELD_NUMBER -> foundIndex = field.value();
+                case LogEntryProto.TERM_FIELD_NUMBER -> parsedTerm = field.value();
+                case LogEntryProto.INDEX_FIELD_NUMBER -> parsedIndex = field.value();
                 default -> {
                     LogEntryBodyCase body = LogEntryBodyCase.forNumber(field.number());
-                    foundKind = body == null ? foundKind : body;
+                    parsedKind = body == null ? parsedKind : body;
                 }
             }
         }
-        this.term = foundTerm;
-        this.index = foundIndex;
-        this.kind = foundKind;
+        this.term = parsedTerm;
+        this.index = parsedIndex;
+        this.kind = parsedKind;
         this.bytes = bytes.slice().asReadOnlyBuffer();
         this.memory = memory;
         this.source = source;
@@ -50,7 +50,7 @@ public final class Entry implements AutoCloseable {
     /**
      * Returns a view of serialized bytes, which adds no holder to their memory. Only the term, the index and the kind are read.
      *
-     * @throws IllegalArgumentException if the bytes are no Protobuf message
+     * @throws IllegalArgumentException if the bytes are not a Protobuf message
      */
     public static Entry at(ByteBuffer bytes, RefCount memory) {
         return new Entry(bytes, memory, null);

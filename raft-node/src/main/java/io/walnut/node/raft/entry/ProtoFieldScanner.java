@@ -5,7 +5,7 @@ import java.util.Optional;
 
 /**
  * Steps through the fields of a serialized Protobuf message without copying them. Throws {@link IllegalArgumentException} if the bytes
- * are no message.
+ * are not a valid message.
  */
 public final class ProtoFieldScanner {
     private static final int WIRE_VARINT = 0;

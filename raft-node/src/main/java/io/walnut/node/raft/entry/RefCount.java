@@ -4,11 +4,12 @@ import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Counts the holders of memory that is reused or unmapped after the last of them. The creator is the first holder. Netty's own count
- * would not do, because Netty also reuses the object that has it: a late holder would get the memory of someone else. Thread-safe.
+ * Counts the holders of a piece of memory, which is reused or unmapped when the last one releases it. The creator is the first holder.
+ * Netty's own count is not enough, because Netty also recycles the buffer object: a late holder would retain memory that already
+ * has another use. Thread-safe.
  */
 public final class RefCount {
-    /** With assertions, a use after the release finds wrong bytes at once, and not only when the pool happens to reuse them. */
+    /** With assertions enabled, freed memory is zeroed, so that a use after the release fails at once and not only by chance. */
     private static final boolean ERASES = RefCount.class.desiredAssertionStatus();
 
     private final AtomicInteger holders = new AtomicInteger(1);

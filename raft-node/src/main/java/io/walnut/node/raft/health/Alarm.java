@@ -5,14 +5,14 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A problem of one member that the whole cluster knows of.
+ * A problem of one member that is reported to the whole cluster.
  *
  * @param cleared whether an operator has silenced it
  */
 public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
     /** The positions are part of the peer protocol: add only at the end. */
     public enum Kind {
-        NO_SPACE("the disk is full; add room, or trim or remove logs"),
+        NO_SPACE("the disk is full; add disk space, or trim or remove logs"),
         DAMAGE(
                 "the log has damaged or missing entries that are not repaired; keep all members running, and see 'walnut cluster damage'"),
         LOST_RECORDS("no member has a good copy of some records; restore a backup, or accept the loss"),

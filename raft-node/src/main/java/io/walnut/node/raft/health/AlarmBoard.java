@@ -48,7 +48,7 @@ public final class AlarmBoard {
         return bits;
     }
 
-    /** Differs from the leader's while this copy does. */
+    /** Returns a hash of the alarms, by which the leader detects an outdated copy. */
     public int hash() {
         return hash;
     }
@@ -69,7 +69,7 @@ public final class AlarmBoard {
         set(next);
     }
 
-    /** Without a leader, a member keeps what it last heard of the others and speaks for itself. */
+    /** Updates only this member's alarms, and keeps those of the others. Used while there is no leader. */
     public synchronized void updateOwn(int bits, long nowMs) {
         Map<String, Integer> causes = new TreeMap<>();
         alarms.forEach(alarm -> causes.put(alarm.node(), causesOf(alarm.node())));

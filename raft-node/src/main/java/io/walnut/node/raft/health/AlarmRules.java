@@ -9,7 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Decides at a leader which alarms have a cause. One object serves one term, or the part of it since a pause. Not thread-safe. */
+/** Decides on the leader which alarms to raise. A new instance is used for each term, and after a pause of the process. Not thread-safe. */
 public final class AlarmRules {
     private static final long SILENT_NANOS = Duration.ofSeconds(5).toNanos();
     private static final long BEHIND_NANOS = Duration.ofSeconds(10).toNanos();
@@ -19,7 +19,7 @@ public final class AlarmRules {
 
     private final AlarmBoard board;
     private final Map<String, Long> silentSince = new HashMap<>();
-    /** The first one is the newest that is old enough to be expected of all members, once there is such a one. */
+    /** Recent commit indexes, oldest first. All members should have reached the first one if it is older than the lag limit. */
     private final List<Commit> commits = new ArrayList<>();
 
     public AlarmRules(AlarmBoard board) {
@@ -42,7 +42,7 @@ public final class AlarmRules {
         return causes;
     }
 
-    /** A member's silence does not end its alarms, except the one that it had only as the leader. */
+    /** A member that stops answering keeps its alarms, except the one that only a leader can have. */
     private int ofSilent(long nowNanos, String node) {
         long since = silentSince.computeIfAbsent(node, _ -> nowNanos);
         return (board.causesOf(node) & ~Alarm.Kind.FUTURE_TIME.bit())

@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks whether the disk has room for the log's next segment. If it has not, a leader accepts no more records. The rest of the
+ * Checks whether the disk has space for the log's next segment. If not, a leader accepts no more records. The rest of the
  * current segment, and the one that is already prepared, are then reserved for elections and for trimming and removing logs.
  *
  * <p>One thread calls {@link #poll}, which blocks for as long as the file system hangs. Any thread may call the other methods,
@@ -23,7 +23,7 @@ public final class FreeSpaceMonitor {
     public static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** A file system that takes longer than this to report its free space is reported as hanging. */
-    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final Duration HANG_LIMIT = Duration.ofSeconds(3);
 
     private static final long IDLE = Long.MIN_VALUE;
 
@@ -32,12 +32,12 @@ public final class FreeSpaceMonitor {
     private final long neededBytes;
     private final LongSupplier nanoClock;
 
-    /** Kept, because finding it parses the list of all mounts. Owned by the thread that calls {@link #poll}. */
+    /** Cached, because finding it parses the list of all mounts. Owned by the thread that calls {@link #poll}. */
     private @Nullable FileStore store;
 
-    private record Look(long freeBytes, boolean full) {}
+    private record Measurement(long freeBytes, boolean full) {}
 
-    private volatile Look latest = new Look(Long.MAX_VALUE, false);
+    private volatile Measurement latest = new Measurement(Long.MAX_VALUE, false);
 
     /** When the current call of {@link #poll} began, or {@link #IDLE} if there is none. */
     private volatile long pollingSinceNanos = IDLE;
@@ -56,10 +56,10 @@ public final class FreeSpaceMonitor {
         poll();
     }
 
-    /** Says that the disk is full and what the operator can do. Empty while there is room. */
+    /** Says that the disk is full and what the operator can do. Empty while there is enough space. */
     public Optional<String> problem() {
-        Look look = latest;
-        return look.full ? Optional.of(sentence(look)) : Optional.empty();
+        Measurement measurement = latest;
+        return measurement.full ? Optional.of(describe(measurement)) : Optional.empty();
     }
 
     /** Returns how many bytes were free at the last check. */
@@ -67,42 +67,42 @@ public final class FreeSpaceMonitor {
         return latest.freeBytes;
     }
 
-    /** Says that the file system hangs. Empty while it answers. */
-    public Optional<String> silence() {
+    /** Describes the problem if the file system hangs. Otherwise empty. */
+    public Optional<String> hanging() {
         long since = pollingSinceNanos;
         long waiting = since == IDLE ? 0 : nanoClock.getAsLong() - since;
-        return waiting < PATIENCE.toNanos()
+        return waiting < HANG_LIMIT.toNanos()
                 ? Optional.empty()
                 : Optional.of("the file system of " + directory + " on node " + nodeId + " has not answered for "
                         + Duration.ofNanos(waiting).toSeconds() + " s");
     }
 
-    private String sentence(Look look) {
-        return "the disk of node " + nodeId + " is full: " + look.freeBytes + " bytes are free in " + directory
+    private String describe(Measurement measurement) {
+        return "the disk of node " + nodeId + " is full: " + measurement.freeBytes + " bytes are free in " + directory
                 + ", but the next segment of the log needs " + neededBytes
-                + "; free or add room there, or trim or remove logs, which frees whole segments within about ten seconds."
-                + " Reads continue, and appends resume as soon as there is room";
+                + "; free or add space there, or trim or remove logs, which frees whole segments within about ten seconds."
+                + " Reads continue, and appends resume as soon as there is space";
     }
 
-    /** Checks the free space, and logs when the disk becomes full or has room again. To be called every {@link #POLL_INTERVAL}. */
+    /** Checks the free space, and logs when the disk becomes full or has space again. To be called every {@link #POLL_INTERVAL}. */
     public void poll() {
-        Look before = latest;
+        Measurement before = latest;
         long free;
         pollingSinceNanos = nanoClock.getAsLong();
         try {
-            FileStore found = store == null ? Files.getFileStore(directory) : store;
-            store = found;
-            free = found.getUsableSpace();
+            FileStore current = store == null ? Files.getFileStore(directory) : store;
+            store = current;
+            free = current.getUsableSpace();
         } catch (IOException e) {
             LOG.debug("node={} cannot read the free space of {}", nodeId, directory, e);
             free = Long.MAX_VALUE;
         } finally {
             pollingSinceNanos = IDLE;
         }
-        Look now = new Look(free, free < neededBytes);
+        Measurement now = new Measurement(free, free < neededBytes);
         latest = now;
         if (now.full && !before.full) {
-            LOG.warn("node={} storage=full: {}", nodeId, sentence(now));
+            LOG.warn("node={} storage=full: {}", nodeId, describe(now));
         } else if (before.full && !now.full) {
             LOG.info("node={} storage=ok: {} bytes are free again", nodeId, free);
         }

@@ -18,14 +18,14 @@ public final class LeaderContact {
     private final long limitNanos;
 
     // Owned by the thread that calls poll().
-    private long inTouchNanos;
+    private long keptUpNanos;
     private long awaited; // the commit index when this member last kept up
 
     private volatile @Nullable String lost;
 
     public LeaderContact(Duration electionTimeout, long nowNanos) {
         this.limitNanos = ELECTION_TIMEOUTS * electionTimeout.toNanos();
-        this.inTouchNanos = nowNanos;
+        this.keptUpNanos = nowNanos;
     }
 
     /**
@@ -35,13 +35,13 @@ public final class LeaderContact {
      */
     public void poll(long nowNanos, boolean hasLeader, long applied, long committed) {
         if (hasLeader && applied >= awaited) {
-            inTouchNanos = nowNanos;
+            keptUpNanos = nowNanos;
             awaited = committed;
             lost = null;
-        } else if (nowNanos - inTouchNanos > limitNanos) {
+        } else if (nowNanos - keptUpNanos > limitNanos) {
             lost = hasLeader
                     ? "has not applied what was committed "
-                            + Duration.ofNanos(nowNanos - inTouchNanos).toSeconds() + " s ago, and lacks "
+                            + Duration.ofNanos(nowNanos - keptUpNanos).toSeconds() + " s ago, and lacks "
                             + Math.max(1, committed - applied) + " entries"
                     : "has lost its leader";
         }

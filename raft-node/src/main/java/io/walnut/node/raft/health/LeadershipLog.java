@@ -5,12 +5,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Logs each new leader, and when there has been none for longer than an election takes. To be used by one thread. */
+/** Logs each new leader, and warns if there has been none for longer than an election takes. Not thread-safe. */
 public final class LeadershipLog {
     private static final Logger LOG = LoggerFactory.getLogger(LeadershipLog.class);
 
     private final String nodeId;
-    private final long patienceNanos;
+    private final long warnAfterNanos;
 
     private long term = -1;
     private @Nullable String leader;
@@ -19,7 +19,7 @@ public final class LeadershipLog {
 
     public LeadershipLog(String nodeId, Duration electionTimeout, long nowNanos) {
         this.nodeId = nodeId;
-        this.patienceNanos = 4 * electionTimeout.toNanos();
+        this.warnAfterNanos = 4 * electionTimeout.toNanos();
         this.knownNanos = nowNanos;
     }
 
@@ -30,7 +30,7 @@ public final class LeadershipLog {
      */
     public void poll(long nowNanos, long currentTerm, @Nullable String currentLeader) {
         if (currentLeader == null) {
-            if (!reported && nowNanos - knownNanos > patienceNanos) {
+            if (!reported && nowNanos - knownNanos > warnAfterNanos) {
                 LOG.warn(
                         "node={} term={} leader=none{}",
                         nodeId,

@@ -54,7 +54,7 @@ public final class MemberHealth {
 
     /** Describes the problem if this member's disk hangs or is much slower than those of the others. Otherwise empty. */
     public Optional<String> slowDisk() {
-        return freeSpace.silence().or(disk::problem);
+        return freeSpace.hanging().or(disk::problem);
     }
 
     /** If acknowledged entries are missing here or at the leader, says which and what follows from that. Otherwise empty. */

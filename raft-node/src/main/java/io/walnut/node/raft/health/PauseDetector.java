@@ -41,7 +41,7 @@ public final class PauseDetector {
                     collected - collectedMs,
                     2 * (collected - collectedMs) > gapMs
                             ? "give it a larger heap"
-                            : "look for a suspended machine, swapping or a CPU limit");
+                            : "check for a suspended machine, swapping or a CPU limit");
         }
         begun = true;
         polledNanos = nowNanos;

@@ -58,7 +58,7 @@ public final class SlowDiskDetector {
     }
 
     /**
-     * Compares the state of this member's log with the others. To be called about every 50 ms, unless it is idle.
+     * Compares the state of this member's log with the others. Call this about every 50 ms, unless the member is idle.
      *
      * @param last the index of the last entry in this member's log
      * @param durable the index of the last entry that is on this member's disk
@@ -78,7 +78,7 @@ public final class SlowDiskDetector {
             lateNanos += othersHaveIt ? step : 0;
         }
         othersHaveIt |= awaited != NONE && others >= awaited;
-        judge(nowNanos);
+        evaluate(nowNanos);
     }
 
     private void ended(boolean written) {
@@ -92,7 +92,7 @@ public final class SlowDiskDetector {
         }
     }
 
-    private void judge(long nowNanos) {
+    private void evaluate(long nowNanos) {
         boolean late = lateNanos > PROMPT.toNanos();
         if (late) {
             lastLateNanos = nowNanos;
@@ -107,10 +107,10 @@ public final class SlowDiskDetector {
             worstNanos = 0;
         }
         hangs = lateNanos >= LIMIT.toNanos();
-        problem = sentence();
+        problem = describe();
     }
 
-    private @Nullable String sentence() {
+    private @Nullable String describe() {
         if (hangs) {
             return waiting(lateNanos) + ", while the other nodes have stored the same records";
         }

@@ -10,7 +10,7 @@ public final class SyncTimes extends ForwardingObserver {
     private static final long SLOW_NANOS = Duration.ofMillis(40).toNanos();
     private static final long SLOW_FOR_NANOS = Duration.ofSeconds(3).toNanos();
     private static final int SLOW_IN_A_ROW = 5;
-    /** Larger writes count per this many bytes, so that a member with larger groups does not look slower. */
+    /** The time of a larger write is scaled to this size, so that a member that writes more at once does not seem slower. */
     private static final long UNIT_BYTES = 256 << 10;
 
     private final LongSupplier nanoClock;
@@ -46,7 +46,7 @@ public final class SyncTimes extends ForwardingObserver {
         return averageNanos / 1_000;
     }
 
-    /** Whether every sync of three seconds took 40 ms or more, at most ten seconds ago. */
+    /** Whether, within the last ten seconds, all syncs took 40 ms or more for three seconds in a row. */
     public synchronized boolean areSlow() {
         return healthyAtNanos - nanoClock.getAsLong() > 0;
     }

@@ -31,7 +31,7 @@ public final class Watchdog {
     /** Reports the failure in a separate thread, unless one was reported before or {@link #disarm} was called. Thread-safe. */
     public void fail(Throwable cause) {
         if (state.compareAndSet(State.ARMED, State.FAILED)) {
-            LOG.error("node={} the Raft member has failed for good", nodeId, cause);
+            LOG.error("node={} the Raft member has failed permanently", nodeId, cause);
             Thread.ofPlatform().name(nodeId + "-failed").start(() -> onFailure.accept(cause));
         }
     }

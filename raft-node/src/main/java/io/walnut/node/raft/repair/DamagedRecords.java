@@ -29,18 +29,18 @@ final class DamagedRecords {
 
     /** Returns up to {@code limit} places, sorted by log and offset. */
     static List<Place> find(LogIndex index, OffsetRanges damaged, OffsetRanges lost, int limit) {
-        DamagedRecords found = new DamagedRecords(limit);
+        DamagedRecords result = new DamagedRecords(limit);
         for (long from = damaged.next(0); from < Long.MAX_VALUE; ) {
             OffsetRanges near = damaged.within(from, Math.max(from + NEAR, damaged.skip(from)));
             long to = near.to(near.size() - 1);
             index.eachBatch(from, to, (log, batch) -> {
                 if (near.skip(batch.lsn()) > batch.lsn()) {
-                    found.add(log, batch, lost.skip(batch.lsn()) > batch.lsn());
+                    result.add(log, batch, lost.skip(batch.lsn()) > batch.lsn());
                 }
             });
             from = damaged.next(to);
         }
-        return List.copyOf(found.places.values());
+        return List.copyOf(result.places.values());
     }
 
     /** The batches of one log arrive in order, so a batch can only extend the place before it. */

@@ -31,8 +31,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a member's snapshots and WAL. If there are other members, damage does not prevent that. As much as possible stays in the
- * log, because the others may be damaged too. Each step can be repeated after a crash.
+ * Opens a member's snapshots and WAL. If there are other members, it does so despite damage. As many entries as possible stay
+ * in the log, because the others may be damaged too. Each step can be repeated after a crash.
  */
 public final class DamagedStart {
     private static final Logger LOG = LoggerFactory.getLogger(DamagedStart.class);
@@ -61,16 +61,16 @@ public final class DamagedStart {
                 .map(LogEntryProto::getConfigurationEntry)
                 .map(members -> isAlone(self, ProtoUtils.toRaftPeers(members.getPeersList())))
                 .orElseGet(() -> isAlone(self, configured));
-        damage.repairable(!alone);
+        damage.setRepairable(!alone);
         damage.uncheckedLogs().incrementAndGet();
         if (alone) {
             return Wal.open(directory, options);
         }
         try {
-            Wal wal = fitted(salvaged());
+            Wal wal = fitToSnapshot(salvage());
             wal.sealedFiles().parts().stream()
                     .filter(SealedFiles.Part::isHole)
-                    .forEach(hole -> damage.found(hole.lsns(), "entries " + hole.lsns() + " were in a damaged file"));
+                    .forEach(hole -> damage.add(hole.lsns(), "entries " + hole.lsns() + " were in a damaged file"));
             return wal;
         } catch (WalCorruptException e) {
             setAllAside(e);
@@ -83,7 +83,7 @@ public final class DamagedStart {
         return voters.stream().map(RaftPeer::getId).toList().equals(List.of(self));
     }
 
-    private Wal salvaged() throws IOException {
+    private Wal salvage() throws IOException {
         try {
             return Wal.open(directory, options);
         } catch (WalCorruptException e) {
@@ -95,7 +95,7 @@ public final class DamagedStart {
                 }
                 ManifestRebuild.run(directory);
                 rebuilt = true;
-                return salvaged();
+                return salvage();
             }
             if (report.segments().stream().anyMatch(DamagedStart::hidesTheEnd)) {
                 LostEntryDetector.forfeitVote(group);
@@ -112,7 +112,7 @@ public final class DamagedStart {
     }
 
     /** Makes the WAL continue the latest snapshot. Closes it if that fails. */
-    private Wal fitted(Wal wal) throws IOException {
+    private Wal fitToSnapshot(Wal wal) throws IOException {
         try {
             TermIndex snapshot = snapshots.latest().orElse(null);
             long needed = snapshot == null ? 0 : rebuilt ? snapshots.trimFloor() : snapshot.getIndex() + 1;
@@ -136,17 +136,17 @@ public final class DamagedStart {
         }
     }
 
-    private void setAllAside(WalCorruptException why) throws IOException {
+    private void setAllAside(WalCorruptException cause) throws IOException {
         LostEntryDetector.forfeitVote(group);
-        Path evidence = Files.createTempDirectory(group, "damaged-");
+        Path quarantine = Files.createTempDirectory(group, "damaged-");
         LOG.error(
                 "the log cannot be repaired in place and is moved to {}; the leader sends everything again: {}",
-                evidence,
-                why.getMessage());
+                quarantine,
+                cause.getMessage());
         for (String name : List.of(DroppedSegments.DIRECTORY, "snapshots", "wal", LogsState.DIRECTORY)) {
             if (Files.exists(group.resolve(name))) {
-                Files.move(group.resolve(name), evidence.resolve(name), StandardCopyOption.ATOMIC_MOVE);
-                DurableFiles.syncDirectory(evidence);
+                Files.move(group.resolve(name), quarantine.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.syncDirectory(quarantine);
                 DurableFiles.syncDirectory(group);
             }
         }

@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gets entries, in ascending order, from the other members and from the files that this member has set aside. Remembers the last
- * answer of each source. For one thread.
+ * Fetches entries, in ascending order, from the other members and from the files that this member has set aside. Remembers the last
+ * response of each source. Not thread-safe.
  */
 final class EntryFetcher {
     private static final Logger LOG = LoggerFactory.getLogger(EntryFetcher.class);
@@ -25,7 +25,7 @@ final class EntryFetcher {
     private final OtherMembers others;
     private final Set<String> silent;
     private final List<String> ids;
-    private final Map<String, RepairResponse> offers = new HashMap<>();
+    private final Map<String, RepairResponse> responses = new HashMap<>();
     private @Nullable RepairResponse local;
     private boolean localFailed;
     private List<TermIndex> samples = List.of();
@@ -49,11 +49,11 @@ final class EntryFetcher {
             sampledTo = to;
         }
         for (String id : ids) {
-            RepairResponse offer = silent.contains(id)
+            RepairResponse response = silent.contains(id)
                     ? null
-                    : offers.compute(
+                    : responses.compute(
                             id, (_, last) -> last != null && index < last.end() ? last : others.ask(id, index, to));
-            if (offer == null) {
+            if (response == null) {
                 silent.add(id);
                 continue;
             }
@@ -77,54 +77,60 @@ final class EntryFetcher {
         }
     }
 
-    /** Looks at all answers so far, because one member may have the copy and another the terms that prove it. */
+    /** Considers all responses so far, because one member may have the copy and another the terms that prove it. */
     private @Nullable WalRecord proven(long index) {
         long committed = store.log().getLastCommittedIndex();
         List<TermIndex> own = ownEntries(index);
-        return answers()
-                .flatMap(offer -> offer.copies(index)
-                        .filter(copy -> copy.tag() != EntryTag.ACCEPTED_LOSS && offer.proves(copy, committed, own)))
+        return allResponses()
+                .flatMap(response -> response.copies(index)
+                        .filter(copy -> copy.tag() != EntryTag.ACCEPTED_LOSS && response.proves(copy, committed, own)))
                 .findFirst()
                 .orElse(null);
     }
 
-    /** Returns entries of the log to which this member's entry belongs. If it is committed, that is what all members have committed. */
+    /**
+     * Returns entries of the log to which this member's entry belongs. If the entry is committed, this includes the committed entries
+     * of the other members.
+     */
     private List<TermIndex> ownEntries(long index) {
         return index > store.log().getLastCommittedIndex()
                 ? samples
-                : Stream.concat(samples.stream(), offers.values().stream().flatMap(offer -> offer.terms().stream()))
+                : Stream.concat(
+                                samples.stream(),
+                                responses.values().stream().flatMap(response -> response.terms().stream()))
                         .toList();
     }
 
     /**
-     * Whether every member has answered that it lacks the entry, and none can have dropped it for a trim that is still to come here.
+     * Whether every member has answered that it lacks the entry, and none can have removed it in a trim that is not yet applied here.
      * A copy that can be neither proved nor ruled out keeps the entry from counting as lost.
      */
     boolean isLost(long index) {
         long applied = store.applied();
         List<TermIndex> own = ownEntries(index);
-        return offers.size() == ids.size()
-                && offered(index)
+        return responses.size() == ids.size()
+                && copies(index)
                         .allMatch(copy -> copy.tag() == EntryTag.ACCEPTED_LOSS || RepairResponse.rulesOut(copy, own))
-                && offers.values().stream().allMatch(offer -> offer.snapshot() <= applied || offer.snapshot() < index);
+                && responses.values().stream()
+                        .allMatch(response -> response.snapshot() <= applied || response.snapshot() < index);
     }
 
     /** Whether an operator has accepted the loss of the entry at another member. */
     boolean isAccepted(long index) {
-        return offered(index).anyMatch(entry -> entry.tag() == EntryTag.ACCEPTED_LOSS);
+        return copies(index).anyMatch(entry -> entry.tag() == EntryTag.ACCEPTED_LOSS);
     }
 
     /** Whether another member leads, and has a snapshot that covers the entry. */
     boolean isInLeadersSnapshot(long index) {
-        RepairResponse offer = offers.get(others.leader());
-        return offer != null && offer.snapshot() >= index;
+        RepairResponse response = responses.get(others.leader());
+        return response != null && response.snapshot() >= index;
     }
 
-    private Stream<WalRecord> offered(long index) {
-        return answers().flatMap(offer -> offer.copies(index));
+    private Stream<WalRecord> copies(long index) {
+        return allResponses().flatMap(response -> response.copies(index));
     }
 
-    private Stream<RepairResponse> answers() {
-        return Stream.concat(offers.values().stream(), Stream.ofNullable(local));
+    private Stream<RepairResponse> allResponses() {
+        return Stream.concat(responses.values().stream(), Stream.ofNullable(local));
     }
 }

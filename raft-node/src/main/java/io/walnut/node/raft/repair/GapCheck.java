@@ -20,9 +20,9 @@ import java.util.Set;
 import java.util.stream.LongStream;
 
 /**
- * Finds live entries that a repair has left out of a segment, here or at the member whose snapshot this one has. Checksums do not
+ * Finds live entries that a repair has left out of a segment, on this member or on the one that sent it a snapshot. Checksums do not
  * show them. A sealed segment never changes and a dead batch never comes back, so a segment that has passed need not be checked
- * again. The file {@code checked-gaps} lists those segments, so that a start checks only new ones. For one thread.
+ * again. The file {@code checked-gaps} lists those segments, so that a start checks only new ones. Not thread-safe.
  */
 final class GapCheck {
     private static final String FILE_NAME = "checked-gaps";
@@ -120,7 +120,7 @@ final class GapCheck {
                 }
             } catch (WalGapException | WalCorruptException | WalIoException e) {
                 complete = false;
-                damage.found(new LsnRange(index, index + 1), "the entry is needed and cannot be read");
+                damage.add(new LsnRange(index, index + 1), "the entry is needed and cannot be read");
             } catch (WalTrimmedException | WalRangeException e) {
                 // It has left the log meanwhile.
             }

@@ -24,8 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Verifies the index files, and rebuilds those that their copies cannot repair from the other members. A request is an {@link
- * IndexPage.Request} followed by the id of the history, and the answer is an {@link IndexPage}. For one thread.
+ * Verifies the index files. A file that cannot be repaired from its copy is rebuilt from the other members.
+ * A request is an {@link
+ * IndexPage.Request} followed by the id of the history, and the answer is an {@link IndexPage}. Not thread-safe.
  */
 final class IndexRepair {
     /** The name of the request, with its version. */
@@ -38,7 +39,7 @@ final class IndexRepair {
     private static final Duration LONGEST_RETRY = Duration.ofSeconds(30);
 
     /** An attempt may write most of a large file before it fails, so the next one waits at least this many times as long. */
-    private static final int REST = 9;
+    private static final int PAUSE_FACTOR = 9;
 
     private final MemberStore store;
     private final OtherMembers others;
@@ -58,7 +59,7 @@ final class IndexRepair {
         this.stopped = stopped;
     }
 
-    /** Returns what keeps the index files of a member, if it can have any. */
+    /** Returns the maintenance of the member's index files. Empty until the state has a version with index files. */
     static Optional<IndexMaintenance> files(MemberStore store) {
         return store.state() instanceof LogsState logs ? logs.maintenance() : Optional.empty();
     }
@@ -139,7 +140,7 @@ final class IndexRepair {
         failed = left;
         retryNanos = repeated ? Math.min(2 * retryNanos, LONGEST_RETRY.toNanos()) : FIRST_RETRY.toNanos();
         long end = System.nanoTime();
-        retryAt = end + Math.max(retryNanos, REST * (end - begin));
+        retryAt = end + Math.max(retryNanos, PAUSE_FACTOR * (end - begin));
         return left.size() < lost.size();
     }
 

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The thread that scrubs, repairs and cleans, one after the other. Fields are its own unless they are volatile or atomic. */
+/** The thread that scrubs, repairs and cleans, one after the other. Other threads may use only its final and volatile fields. */
 final class MaintenanceLoop {
     private static final Logger LOG = LoggerFactory.getLogger(MaintenanceLoop.class);
 
@@ -44,8 +44,8 @@ final class MaintenanceLoop {
     private static final long FIRST_SCRUB = TimeUnit.MINUTES.toNanos(10);
     private static final long SCRUB_EVERY = TimeUnit.HOURS.toNanos(24);
 
-    /** Between two steps of measuring segments, the cleaner rests this many times as long as the first one took. */
-    private static final int REST = 9;
+    /** After each step of measuring segments, the cleaner pauses this many times as long as the step took. */
+    private static final int PAUSE_FACTOR = 9;
 
     // In bytes per second.
     private static final long URGENT_SCRUB_RATE = 256 << 20;
@@ -106,9 +106,9 @@ final class MaintenanceLoop {
     private long remeasureAt = REMEASURE_EVERY;
     private long saveScrubAt;
     private long snapshotsAt;
-    private long paidAt;
+    private long pacedUntil;
 
-    private interface Chore {
+    private interface Step {
         void run() throws IOException;
     }
 
@@ -156,8 +156,8 @@ final class MaintenanceLoop {
             attempt("repair its log", this::repair);
             attempt("delete dropped segments", this::deleteDropped);
             attempt("clean its log", this::clean);
-            attempt("take a snapshot", this::noteMembers);
-            attempt("renew its snapshot", this::keepSnapshots);
+            attempt("take a snapshot", this::snapshotIfMembersChanged);
+            attempt("renew its snapshot", this::maintainSnapshots);
             if (!urgent && !repairing && !cleaningAll && !checkingGaps) {
                 answered = request;
             }
@@ -172,10 +172,10 @@ final class MaintenanceLoop {
         }
     }
 
-    private void attempt(String what, Chore chore) {
+    private void attempt(String what, Step step) {
         try {
             if (!stopped.isDone()) {
-                chore.run();
+                step.run();
             }
         } catch (WalTrimmedException | WalRangeException | WalClosedException | NoSuchFileException e) {
             LOG.debug("the files have changed meanwhile", e);
@@ -183,7 +183,7 @@ final class MaintenanceLoop {
             if (!stopped.isDone()) {
                 failure = "cannot " + what + ": " + Objects.requireNonNullElse(e.getMessage(), e.toString());
                 indexFailure = e instanceof UncheckedIOException ? failure : indexFailure;
-                warnings.warn("node=" + store.division().getId() + " " + failure + "; it tries again later");
+                warnings.warn("node=" + store.division().getId() + " " + failure + "; retrying later");
             }
         }
     }
@@ -206,7 +206,7 @@ final class MaintenanceLoop {
         }
     }
 
-    /** Waits until the state of an installed snapshot is loaded, which says what is live. */
+    /** Does nothing until the state of an installed snapshot is loaded, because only the state knows which entries are live. */
     private void checkGaps() throws IOException {
         boolean continues = checkingGaps;
         checkingGaps = false;
@@ -236,9 +236,8 @@ final class MaintenanceLoop {
 
     /** Deletes the dropped segments whose entries the log has again, or no longer needs. */
     private void deleteDropped() throws IOException {
-        // The order matters. A file is listed only after its snapshot has become the latest, and that snapshot counts
-        // as
-        // unchecked before it is applied.
+        // The order matters. A file is listed only after its snapshot has become the latest, and that snapshot
+        // counts as unchecked before it is applied.
         List<DroppedSegments.Kept> files = dropped.list();
         long applied = store.applied();
         if (applied < store.snapshotIndex() || damage.uncheckedLogs().get() > 0) {
@@ -310,34 +309,34 @@ final class MaintenanceLoop {
         boolean again = repairing;
         repairing = false;
         try {
-            damage.repairable(!others.ids().isEmpty());
+            damage.setRepairable(!others.ids().isEmpty());
             OffsetRanges accepting = accepted.getAndSet(OffsetRanges.NONE);
             if (damage.places() > 0) {
                 damage.narrow(0, store.wal().startLsn(), OffsetRanges.NONE);
                 damage.narrow(store.wal().endLsn(), Long.MAX_VALUE, OffsetRanges.NONE);
             }
-            boolean awaited = damage.takeAwaited();
+            boolean followerWaits = damage.takeWaitingFollower();
             if (damage.places() == 0 || !damage.isRepairable()) {
                 lost = OffsetRanges.NONE;
                 reachedOthers = false;
-            } else if (again || findings != tried || accepting.size() > 0 || awaited || now() >= repairAt) {
+            } else if (again || findings != tried || accepting.size() > 0 || followerWaits || now() >= repairAt) {
                 // The member is held up by an entry that it has not applied, so it asks for that one every second.
                 retry = findings != tried || damage.firstFrom(store.applied() + 1) != Long.MAX_VALUE
                         ? SECOND
                         : Math.min(2 * retry, LONGEST_RETRY);
                 repairAt = now() + retry;
                 recheckSnapshots();
-                RepairRound.Result round = new RepairRound(store, others, lost, accepting, awaited).run();
-                take(round);
+                RepairRound.Result round = new RepairRound(store, others, lost, accepting, followerWaits).run();
+                recordResult(round);
                 reachedOthers = !round.answered().isEmpty();
-                damage.asked(round.rewrote() ? Set.of() : round.answered(), findings);
+                damage.recordAsked(round.rewrote() ? Set.of() : round.answered(), findings);
             }
         } finally {
             tried = findings;
         }
     }
 
-    private void take(RepairRound.Result round) {
+    private void recordResult(RepairRound.Result round) {
         if (!lost.union(round.lost()).equals(lost)) {
             LOG.error(
                     "node={}: no member has {} of its entries, the first of which is {}; see 'walnut cluster damage'",
@@ -367,8 +366,8 @@ final class MaintenanceLoop {
             if (all && measuring) {
                 more = true;
             } else if (due) {
-                more = cleaner.clean(all ? 1 : store.segmentBytes(), this::allKnowGaps);
-                more |= cleaner.join(this::allKnowGaps);
+                more = cleaner.clean(all ? 1 : store.segmentBytes(), this::allSupportGaps);
+                more |= cleaner.join(this::allSupportGaps);
             }
         } finally {
             cleaningAll = all && more;
@@ -389,11 +388,11 @@ final class MaintenanceLoop {
         long begin = now();
         measuring = false; // after a failure, the next attempt waits for the cleaner's turn
         measuring = cleaner.measure();
-        measureAt = now() + REST * (now() - begin);
+        measureAt = now() + PAUSE_FACTOR * (now() - begin);
     }
 
     /** An older version does not start on a snapshot with cleaned segments. */
-    private boolean allKnowGaps() {
+    private boolean allSupportGaps() {
         Set<String> older = others.refusing();
         if (!older.isEmpty()) {
             failure = "cannot clean while " + String.join(", ", older)
@@ -407,8 +406,8 @@ final class MaintenanceLoop {
         snapshotsAt = 0;
     }
 
-    /** A start learns from the snapshot whether it may repair, because it must know that before it opens the log. */
-    private void noteMembers() throws IOException {
+    /** A starting member must know whether it has others to repair from before it opens the log, so it reads that from the snapshot. */
+    private void snapshotIfMembersChanged() throws IOException {
         RaftConfiguration members = store.division().getRaftConf();
         boolean alone = DamagedStart.isAlone(store.division().getId(), members.getCurrentPeers());
         if (alone != startsAlone && members.getLogEntryIndex() <= store.applied()) {
@@ -417,7 +416,7 @@ final class MaintenanceLoop {
         }
     }
 
-    private void keepSnapshots() throws IOException {
+    private void maintainSnapshots() throws IOException {
         if (now() < snapshotsAt || repairing) {
             return;
         }
@@ -437,11 +436,11 @@ final class MaintenanceLoop {
         long _ = store.replaceSnapshots();
     }
 
-    /** Waits as long as so many bytes take at this rate. Throws if the member is stopping. */
+    /** Limits reads to {@code rate} bytes per second. Throws if the member is stopping. */
     private void pace(int bytes, long rate) {
-        paidAt = Math.max(paidAt, now() - SECOND / 10) + bytes * SECOND / rate;
-        while (now() < paidAt && !stopped.isDone()) {
-            LockSupport.parkNanos(paidAt - now());
+        pacedUntil = Math.max(pacedUntil, now() - SECOND / 10) + bytes * SECOND / rate;
+        while (now() < pacedUntil && !stopped.isDone()) {
+            LockSupport.parkNanos(pacedUntil - now());
         }
         if (stopped.isDone()) {
             throw new CancellationException();

@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
 /** Asks the other members for entries and for parts of their indexes. Thread-safe. */
 final class OtherMembers {
     private static final Logger LOG = LoggerFactory.getLogger(OtherMembers.class);
-    private static final Duration FOR_ENTRIES = Duration.ofSeconds(10);
-    private static final Duration FOR_STATE = Duration.ofSeconds(2);
+    private static final Duration ENTRIES_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
 
     private final RaftServer.Division division;
     private final Supplier<String> history;
@@ -65,13 +65,13 @@ final class OtherMembers {
     /** Returns null if the member gives no usable answer in time. */
     @Nullable
     RepairResponse ask(String id, long from, long to) {
-        return await(id, call(id, from, to, FOR_ENTRIES));
+        return await(id, call(id, from, to, ENTRIES_TIMEOUT));
     }
 
     /** Sends a request and waits for its answer. */
     ByteString call(String id, String name, ByteString request) throws IOException {
-        CompletableFuture<ByteString> call =
-                PeerRequests.call(division, id, name, request).orTimeout(FOR_ENTRIES.toMillis(), TimeUnit.MILLISECONDS);
+        CompletableFuture<ByteString> call = PeerRequests.call(division, id, name, request)
+                .orTimeout(ENTRIES_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         try {
             if (CompletableFuture.anyOf(stopped, call).join() instanceof ByteString answer) {
                 return answer;
@@ -85,7 +85,7 @@ final class OtherMembers {
     /** Returns the members that do not answer a small request quickly. */
     Set<String> silent() {
         Set<String> silent = new TreeSet<>();
-        survey().forEach((id, call) -> {
+        probeAll().forEach((id, call) -> {
             if (await(id, call) == null) {
                 silent.add(id);
             }
@@ -96,7 +96,7 @@ final class OtherMembers {
     /** Returns the members that refuse the request, as older versions do. */
     Set<String> refusing() {
         Set<String> refusing = new TreeSet<>();
-        survey().forEach((id, call) -> {
+        probeAll().forEach((id, call) -> {
             if (await(id, call) == null && call.isCompletedExceptionally()) {
                 for (Throwable cause = call.exceptionNow(); cause != null; cause = cause.getCause()) {
                     if (cause instanceof ProtocolException || cause instanceof PeerLink.RefusedException) {
@@ -108,8 +108,8 @@ final class OtherMembers {
         return refusing;
     }
 
-    private Map<String, CompletableFuture<ByteString>> survey() {
-        return ids().stream().collect(Collectors.toMap(id -> id, id -> call(id, 0, 0, FOR_STATE)));
+    private Map<String, CompletableFuture<ByteString>> probeAll() {
+        return ids().stream().collect(Collectors.toMap(id -> id, id -> call(id, 0, 0, PROBE_TIMEOUT)));
     }
 
     private CompletableFuture<ByteString> call(String id, long from, long to, Duration limit) {

@@ -23,13 +23,13 @@ record ProgressFile(Path path) {
     private static final Logger LOG = LoggerFactory.getLogger(ProgressFile.class);
     private static final int MAGIC = 0x31475250;
     private static final int HEADER_BYTES = 2 * Integer.BYTES;
-    private static final long MOST_BYTES = 64 << 20;
+    private static final long MAX_BYTES = 64 << 20;
 
-    /** Returns the numbers, or none if the file is not good. */
+    /** Returns the numbers, or none if the file is missing or damaged. */
     long[] read() {
         try {
             long size = Files.size(path);
-            if (size >= HEADER_BYTES && size <= MOST_BYTES) {
+            if (size >= HEADER_BYTES && size <= MAX_BYTES) {
                 ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(path)).order(ByteOrder.LITTLE_ENDIAN);
                 if (bytes.getInt() == checksum(bytes) && bytes.getInt() == MAGIC) {
                     long[] numbers = new long[bytes.remaining() / Long.BYTES];

@@ -31,21 +31,21 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member has of the entries that another one asks for. Big endian:
+ * A member's response to a request for entries. Big endian:
  *
  * <pre>
- *  request  from u64 | to u64 | id of the history, if known
- *  offer    end u64 | committed u64 | snapshot u64 | count u32, each: term u64, index u64
- *           | count u32, each: index u64, tag u64, CRC32C u32, length u32, payload
- *           | terms, like the samples | entries that are set aside, like the others
+ *  request   from u64 | to u64 | id of the history, if known
+ *  response  end u64 | committed u64 | snapshot u64 | count u32, each: term u64, index u64
+ *            | count u32, each: index u64, tag u64, CRC32C u32, length u32, payload
+ *            | terms, like the samples | entries that are set aside, like the others
  * </pre>
  *
  * Older versions neither send nor read the last two lists.
  *
- * @param end the member has looked at the entries before this one
+ * @param end the response covers the entries before this one
  * @param samples entries of its log, from the last one that was asked for
  * @param terms committed entries in and around the range, from its {@link TermHistory}
- * @param setAside by index, what its {@link SetAsideFiles} have of the entries that its log lacks
+ * @param setAside copies from its {@link SetAsideFiles} of entries that its log lacks, by index
  */
 record RepairResponse(
         long end,
@@ -58,8 +58,8 @@ record RepairResponse(
     /** The name of the request, with its version. */
     static final String NAME = "entries-1";
 
-    private static final int MOST_BYTES = 2 << 20;
-    private static final int MOST_ENTRIES = 4096;
+    private static final int MAX_BYTES = 2 << 20;
+    private static final int MAX_ENTRIES = 4096;
 
     static ByteString request(long from, long to, String history) {
         return ByteString.copyFrom(ByteBuffer.allocate(2 * Long.BYTES)
@@ -80,24 +80,24 @@ record RepairResponse(
 
     /** Refuses a member that is known to hold another history. */
     static void requireHistory(MemberStore store, String history) throws IOException {
-        // An empty member has only the id that it would give a new group. It must answer, or its leader sends no
-        // snapshot.
+        // An empty member has only the id that it would give to a new group.
+        // It must answer, or its leader sends no snapshot.
         String own = store.wal().endLsn() == 0 ? "" : store.history().get();
         if (!history.isEmpty() && !own.isEmpty() && !history.equals(own)) {
             throw new IOException("this node holds another history, in which equal indexes and terms prove nothing");
         }
     }
 
-    /** Returns what this member has of the first entries in {@code [from, to)}. */
+    /** Returns this member's copies of the first entries in {@code [from, to)}. */
     static RepairResponse of(MemberStore store, long from, long to) throws IOException {
         long shrinks = store.log().shrinks();
         long committed = store.log().getLastCommittedIndex();
         Map<Long, WalRecord> entries = new HashMap<>();
         ListMultimap<Long, WalRecord> setAside = ArrayListMultimap.create();
-        long limit = from + Math.clamp(to - from, 0, MOST_ENTRIES);
+        long limit = from + Math.clamp(to - from, 0, MAX_ENTRIES);
         long end = from;
         try (SetAsideFiles files = new SetAsideFiles(store.directory(), new LsnRange(from, limit))) {
-            for (long bytes = 0; end < limit && bytes < MOST_BYTES; end++) {
+            for (long bytes = 0; end < limit && bytes < MAX_BYTES; end++) {
                 WalRecord entry = read(store, end);
                 if (entry != null) {
                     entries.put(end, entry);
@@ -122,7 +122,7 @@ record RepairResponse(
         try {
             return store.wal().read(index);
         } catch (WalCorruptException e) {
-            store.damage().found(new LsnRange(index, index + 1), String.valueOf(e.getMessage()));
+            store.damage().add(new LsnRange(index, index + 1), String.valueOf(e.getMessage()));
             return null;
         } catch (WalGapException | WalTrimmedException | WalRangeException e) {
             return null;
@@ -196,10 +196,10 @@ record RepairResponse(
         }
     }
 
-    /** Verifies the checksum of each entry, and that its bytes have the index and term under which it is offered. */
+    /** Verifies the checksum of each entry, and that its bytes have the index and term that the response states for it. */
     static RepairResponse decode(ByteString bytes) throws IOException {
         ByteBuffer in = bytes.asReadOnlyByteBuffer();
-        RepairResponse offer = new RepairResponse(
+        RepairResponse response = new RepairResponse(
                 in.getLong(),
                 in.getLong(),
                 in.getLong(),
@@ -207,13 +207,13 @@ record RepairResponse(
                 new HashMap<>(),
                 new ArrayList<>(),
                 ArrayListMultimap.create());
-        readTerms(in, offer.samples);
-        readEntries(in, offer.entries::put);
+        readTerms(in, response.samples);
+        readEntries(in, response.entries::put);
         if (in.hasRemaining()) {
-            readTerms(in, offer.terms);
-            readEntries(in, offer.setAside::put);
+            readTerms(in, response.terms);
+            readEntries(in, response.setAside::put);
         }
-        return offer;
+        return response;
     }
 
     private static void readTerms(ByteBuffer in, List<TermIndex> entries) {

@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One attempt to repair all known damage. A damaged segment is written again from its good entries and from copies. Entries that
- * cannot be had become gaps, and remain damage for as long as they are needed. For one thread.
+ * One attempt to repair all known damage. A damaged segment is written again from its good entries and from copies. Entries without
+ * a copy become gaps, and count as damaged for as long as they are needed. Not thread-safe.
  */
 final class RepairRound {
     private static final Logger LOG = LoggerFactory.getLogger(RepairRound.class);
@@ -37,7 +37,7 @@ final class RepairRound {
     private final OtherMembers others;
     private final OffsetRanges lostBefore;
     private final OffsetRanges accepted;
-    private final boolean awaited;
+    private final boolean followerWaits;
     private final long floor;
     private final LiveEntries needed;
     private final Set<String> silent = new HashSet<>();
@@ -60,16 +60,20 @@ final class RepairRound {
      * Prepares a round.
      *
      * @param accepted entries whose loss an operator accepts
-     * @param awaited whether the damage holds up a follower
+     * @param followerWaits whether the damage holds up a follower
      */
     RepairRound(
-            MemberStore store, OtherMembers others, OffsetRanges lostBefore, OffsetRanges accepted, boolean awaited) {
+            MemberStore store,
+            OtherMembers others,
+            OffsetRanges lostBefore,
+            OffsetRanges accepted,
+            boolean followerWaits) {
         this.store = store;
         this.damage = store.damage();
         this.others = others;
         this.lostBefore = lostBefore;
         this.accepted = accepted;
-        this.awaited = awaited;
+        this.followerWaits = followerWaits;
         this.floor = store.floor();
         this.needed = new LiveEntries(
                 store.state(),
@@ -118,15 +122,15 @@ final class RepairRound {
     }
 
     /**
-     * Rewrites the segment if that gains an entry, or if it has damaged bytes. That does not wait for silent members, because no follower
-     * takes a snapshot with a damaged file.
+     * Rewrites the segment if a missing entry can be fetched, or if the file has damaged bytes. The rewrite does not wait for members
+     * that do not answer, because no follower accepts a snapshot with a damaged file.
      */
     private void repair(Part part) throws IOException {
         LsnRange lsns = part.lsns();
         OffsetRanges suspects = damage.entries().within(lsns.from(), lsns.to());
-        EntryFetcher fetch = new EntryFetcher(store, others, silent);
+        EntryFetcher fetcher = new EntryFetcher(store, others, silent);
         var missing = new OffsetRanges.Builder();
-        var nowhere = new OffsetRanges.Builder();
+        var lostEverywhere = new OffsetRanges.Builder();
         long gaps = 0;
         boolean unreadable = false;
         for (int range = 0; range < suspects.size(); range++) {
@@ -145,11 +149,11 @@ final class RepairRound {
                 } catch (WalCorruptException e) {
                     LOG.debug("entry {} must be fetched", index, e);
                 }
-                if (substitute(fetch, index) != null) {
+                if (substitute(fetcher, index) != null) {
                     new Rewrite(part, isDamaged(part)).run();
                     return;
                 }
-                if (index > store.log().getLastCommittedIndex() && fetch.isInLeadersSnapshot(index)) {
+                if (index > store.log().getLastCommittedIndex() && fetcher.isInLeadersSnapshot(index)) {
                     LOG.warn(
                             "node={} gets no copy of entry {}; it takes the leader's snapshot instead",
                             store.division().getId(),
@@ -160,18 +164,18 @@ final class RepairRound {
                 }
                 missing.add(index, index + 1);
                 cannotSend(index);
-                if (countsAsLost(fetch, index)) {
-                    nowhere.add(index, index + 1);
+                if (countsAsLost(fetcher, index)) {
+                    lostEverywhere.add(index, index + 1);
                 }
             }
         }
         boolean onlyGaps = !part.isHole() && gaps == suspects.offsets();
-        if (!onlyGaps && (awaited || !unreadable) && isDamaged(part)) {
+        if (!onlyGaps && (followerWaits || !unreadable) && isDamaged(part)) {
             new Rewrite(part, true).run();
             return;
         }
         damage.narrow(lsns.from(), lsns.to(), part.isHole() ? suspects : missing.build());
-        lost = lost.union(nowhere.build());
+        lost = lost.union(lostEverywhere.build());
     }
 
     /** Notes an entry that this member lacks. Once it is applied, a follower can be sent a snapshot in its place. */
@@ -181,14 +185,14 @@ final class RepairRound {
         }
     }
 
-    private boolean countsAsLost(EntryFetcher fetch, long index) {
+    private boolean countsAsLost(EntryFetcher fetcher, long index) {
         if (index < floor) {
-            // A member that falls silent does not end the alarm.
-            return fetch.isLost(index) || lostBefore.skip(index) > index;
+            // The alarm stays when a member stops answering.
+            return fetcher.isLost(index) || lostBefore.skip(index) > index;
         }
-        // An applied entry is judged after the purge, when it may be dead. A leader replaces one that was never
-        // committed.
-        return index > store.applied() && others.leader().isEmpty() && fetch.isLost(index);
+        // An applied entry is judged only after the purge, when it may no longer be needed.
+        // An entry that was never committed is replaced by a leader.
+        return index > store.applied() && others.leader().isEmpty() && fetcher.isLost(index);
     }
 
     private boolean isDamaged(Part part) {
@@ -196,27 +200,27 @@ final class RepairRound {
     }
 
     /** Returns a copy of the entry, the mark of its accepted loss, or null. */
-    private @Nullable WalRecord substitute(EntryFetcher fetch, long index) {
-        WalRecord copy = fetch.get(index);
+    private @Nullable WalRecord substitute(EntryFetcher fetcher, long index) {
+        WalRecord copy = fetcher.get(index);
         return copy == null
                         && index < floor
-                        && fetch.isLost(index)
-                        && (accepted.skip(index) > index || fetch.isAccepted(index))
+                        && fetcher.isLost(index)
+                        && (accepted.skip(index) > index || fetcher.isAccepted(index))
                 ? new WalRecord(index, EntryTag.ACCEPTED_LOSS, ByteBuffer.allocate(0))
                 : copy;
     }
 
-    /** Fetches anew, because only what is proved during the replacement is safe from a truncation. */
+    /** Fetches the entries again, because only a copy that is verified during the replacement is safe from a truncation. */
     private final class Rewrite implements SealedFiles.Source {
         private final LsnRange lsns;
         private final boolean damaged;
-        private final EntryFetcher fetch = new EntryFetcher(store, others, silent);
+        private final EntryFetcher fetcher = new EntryFetcher(store, others, silent);
         private final OffsetRanges.Builder missing = new OffsetRanges.Builder();
         private final List<WalRecord> configurations = new ArrayList<>();
         private long fetched;
-        private long givenUp;
+        private long acceptedLosses;
 
-        /** @param damaged whether the old file is kept as evidence */
+        /** @param damaged whether the old file is kept in quarantine */
         Rewrite(Part part, boolean damaged) {
             this.lsns = part.lsns();
             this.damaged = damaged;
@@ -229,8 +233,8 @@ final class RepairRound {
             OptionalLong end = store.wal().sealedFiles().replace(lsns, this, damaged ? report : null);
             if (end.isPresent()) {
                 if (store.snapshotIndex() >= lsns.from()) {
-                    store.snapshots()
-                            .outdate(); // before the damage is cleared, because the snapshot still lacks the entries
+                    // This comes before the damage is cleared, because the snapshot still lacks the entries.
+                    store.snapshots().outdate();
                 }
                 for (WalRecord configuration : configurations) {
                     store.log().restored(configuration);
@@ -243,7 +247,7 @@ final class RepairRound {
             }
         }
 
-        /** Only a segment that lacks nothing is called repaired. */
+        /** A segment is logged as repaired only if it lacks no entry. */
         private void log(long end, long lacking) {
             var id = store.division().getId();
             if (lacking > 0) {
@@ -254,14 +258,14 @@ final class RepairRound {
                         end,
                         fetched,
                         lacking);
-            } else if (givenUp > 0) {
+            } else if (acceptedLosses > 0) {
                 LOG.warn(
                         "node={} accepted a loss lsn={}..{} fetched={} lost={}",
                         id,
                         lsns.from(),
                         end,
                         fetched,
-                        givenUp);
+                        acceptedLosses);
             } else if (fetched > 0) {
                 LOG.info("node={} repaired lsn={}..{} fetched={}", id, lsns.from(), end, fetched);
             } else {
@@ -290,10 +294,10 @@ final class RepairRound {
                 if (!needed.contains(index)) {
                     continue;
                 }
-                WalRecord copy = substitute(fetch, index);
+                WalRecord copy = substitute(fetcher, index);
                 if (copy != null) {
                     if (copy.tag() == EntryTag.ACCEPTED_LOSS) {
-                        givenUp++;
+                        acceptedLosses++;
                     } else {
                         fetched++;
                     }
@@ -302,9 +306,9 @@ final class RepairRound {
                     }
                     return copy;
                 }
-                // The disk may return the entry later. If a follower cannot wait for that, later rounds read the
-                // evidence.
-                if (unreadable != null && !(awaited && damaged)) {
+                // The disk may return the entry later. If a follower cannot wait for that,
+                // later rounds read the quarantined file.
+                if (unreadable != null && !(followerWaits && damaged)) {
                     throw unreadable;
                 }
                 missing.add(index, index + 1);

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Verifies the segments that were sealed when it began, one at a time and in order. The file {@code scrubbed} holds the LSN that an
- * unfinished pass has reached, so that a node which restarts often still verifies everything. For one thread.
+ * unfinished pass has reached, so that a node which restarts often still verifies everything. Not thread-safe.
  */
 final class ScrubPass {
     private static final String FILE_NAME = "scrubbed";
@@ -103,6 +103,6 @@ final class ScrubPass {
     private static void verify(Wal wal, Damage damage, Part part, IntConsumer pace) {
         wal.sealedFiles()
                 .verify(part, pace)
-                .forEach(range -> damage.found(range, "the scrub has found wrong or unreadable bytes"));
+                .forEach(range -> damage.add(range, "the scrub has found wrong or unreadable bytes"));
     }
 }

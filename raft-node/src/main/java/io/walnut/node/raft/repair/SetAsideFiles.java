@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * an entry may never have been committed; only its term can show that it was. A log that was moved to {@code damaged-*} is not read,
  * because it may belong to another history, in which equal terms prove nothing.
  *
- * <p>Opens the files at the first search. For one thread.
+ * <p>Opens the files at the first search. Not thread-safe.
  */
 final class SetAsideFiles implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SetAsideFiles.class);
@@ -36,13 +36,13 @@ final class SetAsideFiles implements AutoCloseable {
 
     /** Returns the readable entries with this index, one of each term. */
     List<WalRecord> find(long index) throws IOException {
-        List<WalRecord> found = new ArrayList<>();
+        List<WalRecord> copies = new ArrayList<>();
         for (SegmentFile.Reader reader : readers()) {
             reader.find(index)
-                    .filter(entry -> found.stream().noneMatch(other -> other.tag() == entry.tag()))
-                    .ifPresent(found::add);
+                    .filter(entry -> copies.stream().noneMatch(other -> other.tag() == entry.tag()))
+                    .ifPresent(copies::add);
         }
-        return found;
+        return copies;
     }
 
     private List<SegmentFile.Reader> readers() throws IOException {

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Checks the files of the snapshots. While there is only one snapshot, keeps a copy of its image in {@code spare/}: without an
- * image, a member would have to give up its whole log. For one thread.
+ * image, a member would have to give up its whole log. Not thread-safe.
  */
 final class SnapshotFiles {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotFiles.class);
@@ -32,7 +32,7 @@ final class SnapshotFiles {
     private final Path wal;
     private final Path index;
 
-    /** When the image was written that was last compared with its copy. */
+    /** The modification time of the image when it was last compared with its copy. */
     private @Nullable FileTime copied;
 
     SnapshotFiles(Path group) {
@@ -53,7 +53,7 @@ final class SnapshotFiles {
         return false;
     }
 
-    /** A repair keeps the name of an index file. One that has been merged into another is no reason for a snapshot. */
+    /** A repair keeps the name of an index file. A file that has been merged into another does not call for a new snapshot. */
     private boolean hasOldIndexFile(Path snapshot) throws IOException {
         for (Path link : list(snapshot)) {
             try {
@@ -109,7 +109,7 @@ final class SnapshotFiles {
         return true;
     }
 
-    /** Puts the copy in the place of its image, unless it is damaged too. Returns whether it has. */
+    /** Replaces the image with its copy, unless that is damaged too. Returns whether it did. */
     boolean restoreSpare() throws IOException {
         for (Path copy : list(spare)) {
             Path image = snapshots.resolve(copy.getFileName()).resolve(IMAGE);

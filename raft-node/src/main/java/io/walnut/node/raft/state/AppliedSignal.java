@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongConsumer;
 
-/** Tells listeners up to which entry this member has applied. One thread calls {@link #advance}; the rest is thread-safe. */
+/** Notifies listeners of the last entry that this member has applied. One thread calls {@link #advance}; the rest is thread-safe. */
 public final class AppliedSignal {
     private final List<LongConsumer> listeners = new CopyOnWriteArrayList<>();
 

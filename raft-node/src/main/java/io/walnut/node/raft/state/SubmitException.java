@@ -36,7 +36,7 @@ public abstract sealed class SubmitException extends Exception {
         }
     }
 
-    /** Nothing was appended, because the disk is full. Try again when there is room. */
+    /** Nothing was appended, because the disk is full. Try again when there is free space. */
     public static final class StorageFull extends SubmitException {
         private static final long serialVersionUID = 1L;
 

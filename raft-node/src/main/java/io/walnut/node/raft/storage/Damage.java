@@ -18,23 +18,23 @@ import org.slf4j.LoggerFactory;
 public final class Damage {
     private static final Logger LOG = LoggerFactory.getLogger(Damage.class);
 
-    /** Further places extend the last one. A repair finds out what is really damaged. */
+    /** Beyond this number, new damage extends the last place. The repair then finds out which entries are really damaged. */
     private static final int MAX_PLACES = 1_000;
 
-    private final String where;
+    private final String walName;
     private final AtomicBoolean suspected = new AtomicBoolean();
     private final AtomicLong suspectedEntry = new AtomicLong(-1);
     private final AtomicLong findings = new AtomicLong();
     private volatile OffsetRanges entries = OffsetRanges.NONE; // changed with this locked
     private volatile boolean repairable;
-    private final AtomicBoolean awaited = new AtomicBoolean();
+    private final AtomicBoolean followerWaits = new AtomicBoolean();
     private final AtomicLong uncheckedLogs = new AtomicLong();
     private Set<String> asked = Set.of(); // guarded by this
 
     private volatile Runnable listener = () -> {};
 
-    public Damage(String where) {
-        this.where = where;
+    public Damage(String walName) {
+        this.walName = walName;
     }
 
     @FunctionalInterface
@@ -43,24 +43,24 @@ public final class Damage {
     }
 
     /** Reads an entry that is needed. If it is damaged or missing, records that and throws a {@link WalCorruptException}. */
-    public <T> T noticing(long index, Read<T> read) throws WalException {
+    public <T> T readOrRecord(long index, Read<T> read) throws WalException {
         try {
             return read.read();
         } catch (WalGapException e) {
             LsnRange entry = new LsnRange(index, index + 1);
-            String message = "entry " + index + " of " + where + " is missing";
-            found(e.gap().kind() == Gap.Kind.LOST ? e.gap().lsns() : entry, message);
+            String message = "entry " + index + " of " + walName + " is missing";
+            add(e.gap().kind() == Gap.Kind.LOST ? e.gap().lsns() : entry, message);
             throw new WalCorruptException(message + ". " + WalCorruptException.ADVICE, entry, e);
         } catch (WalCorruptException | WalIoException e) {
             if (repairable || e instanceof WalCorruptException) {
-                found(new LsnRange(index, index + 1), String.valueOf(e.getMessage()));
+                add(new LsnRange(index, index + 1), String.valueOf(e.getMessage()));
             }
             throw e;
         }
     }
 
     /** Records a damaged range. */
-    public synchronized void found(LsnRange range, String what) {
+    public synchronized void add(LsnRange range, String reason) {
         if (entries.skip(range.from()) >= range.to()) {
             return;
         }
@@ -71,7 +71,7 @@ public final class Damage {
             from = Math.min(from, end);
             to = Math.max(to, end);
         } else if (entries.skipBack(from) == from) {
-            LOG.warn("wal={} damaged lsn={}: {}", where, from, what);
+            LOG.warn("wal={} damaged lsn={}: {}", walName, from, reason);
         }
         entries = entries.union(new OffsetRanges.Builder().add(from, to).build());
         findings.incrementAndGet();
@@ -79,7 +79,7 @@ public final class Damage {
         listener.run();
     }
 
-    /** Records that of the entries in {@code [from, to)} only these are damaged. */
+    /** Records that within {@code [from, to)}, only the entries in {@code left} are still damaged. */
     public synchronized void narrow(long from, long to, OffsetRanges left) {
         entries = entries.within(0, from).union(left.within(from, to)).union(entries.within(to, Long.MAX_VALUE));
     }
@@ -104,39 +104,40 @@ public final class Damage {
     }
 
     /**
-     * Whether a snapshot may replace the log of a follower. It may not until the repair has asked that follower for the entries that are
-     * missing here, which it then does soon. A follower of an older version does not keep its {@linkplain DroppedSegments old log}.
+     * Whether a snapshot may replace the log of a follower. This is not allowed until the repair has asked that follower for the
+     * entries that are missing here, and a refusal makes the repair run soon. A follower of an older version does not keep its
+     * {@linkplain DroppedSegments old log}.
      */
     public synchronized boolean allowsSnapshotFor(String follower) {
         boolean allowed = uncheckedLogs.get() == 0 && (places() == 0 || asked.contains(follower));
-        awaited.compareAndSet(false, !allowed);
+        followerWaits.compareAndSet(false, !allowed);
         return allowed;
     }
 
     /** Records the members that have been asked for every damaged entry, unless more damage was found meanwhile. */
-    public synchronized void asked(Set<String> members, long findingsBefore) {
+    public synchronized void recordAsked(Set<String> members, long findingsBefore) {
         asked = findings() == findingsBefore ? members : Set.of();
     }
 
     /** Records that a follower needs an entry which cannot be read. The repair then runs again soon. */
-    public void holdsUpFollower() {
-        awaited.set(true);
+    public void recordWaitingFollower() {
+        followerWaits.set(true);
     }
 
     /** Returns whether a follower has had to wait since the last call. */
-    public boolean takeAwaited() {
-        return awaited.getAndSet(false);
+    public boolean takeWaitingFollower() {
+        return followerWaits.getAndSet(false);
     }
 
     /** Asks for a search for live entries in the gaps of an installed snapshot. */
-    void replacedLog() {
+    void logReplaced() {
         if (repairable) {
             uncheckedLogs.incrementAndGet();
             listener.run();
         }
     }
 
-    /** How many opened or installed logs have not been searched for live entries in gaps yet. */
+    /** Counts the opened or installed logs that have not been searched for live entries in gaps yet. */
     public AtomicLong uncheckedLogs() {
         return uncheckedLogs;
     }
@@ -152,7 +153,7 @@ public final class Damage {
         listener.run();
     }
 
-    /** Returns the entry that {@link #suspect} was last given, once. */
+    /** Returns and clears the entry that was last passed to {@link #suspect}. */
     public OptionalLong takeSuspectedEntry() {
         long entry = suspectedEntry.getAndSet(-1);
         return entry < 0 ? OptionalLong.empty() : OptionalLong.of(entry);
@@ -168,11 +169,11 @@ public final class Damage {
         return repairable;
     }
 
-    public void repairable(boolean hasOthers) {
+    public void setRepairable(boolean hasOthers) {
         repairable = hasOthers;
     }
 
-    /** Sets what is run when new damage is found. It must return at once. */
+    /** Sets the listener for new damage. It must return at once. */
     public void onFound(Runnable wake) {
         listener = wake;
     }

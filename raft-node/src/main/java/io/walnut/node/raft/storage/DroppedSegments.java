@@ -63,7 +63,7 @@ public final class DroppedSegments {
         DurableFiles.syncDirectory(group);
     }
 
-    /** Deletes what a crash during {@link #keep} has left. The log had not changed yet. */
+    /** Deletes the files that a crash during {@link #keep} has left behind. The log had not been changed at that point. */
     public void deleteLeftovers() throws IOException {
         DurableFiles.deleteTree(staging);
     }

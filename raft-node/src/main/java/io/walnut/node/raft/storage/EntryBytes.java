@@ -23,7 +23,7 @@ public final class EntryBytes {
     /**
      * Finds the command in a serialized entry without parsing the rest.
      *
-     * @return a slice of {@code entry}, or empty if it holds no command, but a configuration or a commit index
+     * @return a slice of {@code entry}, or empty if the entry holds a configuration or a commit index
      */
     public static Optional<ByteBuffer> command(ByteBuffer entry) {
         return ProtoFieldScanner.find(entry, LogEntryProto.STATEMACHINELOGENTRY_FIELD_NUMBER)

@@ -7,7 +7,7 @@ import org.apache.ratis.server.raftlog.LogEntryHeader;
 
 /**
  * The tag of an entry's record in the WAL: {@code term << 8 | kind}, where the kind is the Protobuf field number of the
- * entry's body. It lets recovery and term lookups do without parsing Protobuf.
+ * entry's body. With it, recovery and term lookups need not parse Protobuf.
  */
 public final class EntryTag {
     /** The tag of the empty record that takes the place of an entry whose loss was accepted. No entry has term 0. */

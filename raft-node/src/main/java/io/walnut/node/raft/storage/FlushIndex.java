@@ -19,13 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last entry that is durable, and the futures of later ones. When entries become durable, first the index moves, then the
- * division is told, which lets a leader count itself, and then the futures complete. Thread-safe.
+ * The last entry that is durable, and the futures of later ones. When entries become durable, the index moves first. Then the
+ * division is notified, so that a leader can count its own copy, and then the futures complete. Thread-safe.
  */
 final class FlushIndex {
     private static final Logger LOG = LoggerFactory.getLogger(FlushIndex.class);
     /** Not the common pool, whose few threads others may block. */
-    private static final Executor ASIDE = Thread::startVirtualThread;
+    private static final Executor OTHER_THREAD = Thread::startVirtualThread;
 
     private final Wal wal;
     private final VisibleEntries visible;
@@ -33,9 +33,9 @@ final class FlushIndex {
     private final PendingWrites pending = new PendingWrites();
     final AppendTraces traces = new AppendTraces();
 
-    /** Grows before and after entries are removed or replaced, so it is odd meanwhile. */
+    /** Incremented before and after entries are removed or replaced, so it is odd during such a change. */
     final AtomicLong shrinks = new AtomicLong();
-    /** The thread that is in {@link #sync}, and tells the division itself. */
+    /** The thread that is in {@link #sync}, and notifies the division itself. */
     private volatile @Nullable Thread syncing;
 
     private boolean shrinking; // guarded by this
@@ -74,14 +74,14 @@ final class FlushIndex {
                 wal.awaitDurable(end - 1);
             }
         } catch (WalException e) {
-            // A truncation or the close has synced everything, or the listener hears of the failure.
+            // A truncation or the close has synced everything, or the failure is reported to the listener.
             LOG.debug("a sync was not completed", e);
         } finally {
             syncing = null;
         }
     }
 
-    /** Moves with the WAL from now on. */
+    /** Advances the index after each sync of the WAL from now on. */
     void followWal(Consumer<WalException> onPoisoned) {
         wal.addDurableListener(new DurableListener() {
             @Override
@@ -121,12 +121,12 @@ final class FlushIndex {
     }
 
     /**
-     * To be called after entries have become visible: the WAL may have synced them before, when nobody could be told. Advances in
-     * another thread, because telling the division may wait for the lock that the caller holds.
+     * Call this after entries have become visible. The WAL may have synced them earlier, when the index could not move yet. The index
+     * is advanced in another thread, because notifying the division may wait for the lock that the caller holds.
      */
     void catchUp() {
         if (Math.min(wal.durableLsn() - 1, visible.last()) > index) {
-            ASIDE.execute(this::advance);
+            OTHER_THREAD.execute(this::advance);
         }
     }
 
@@ -140,13 +140,13 @@ final class FlushIndex {
     }
 
     /**
-     * Changes the WAL so that it ends at {@code fresh.last} and everything left is durable. The index is lowered before the
+     * Changes the WAL so that it ends at {@code remaining.last} and everything left is durable. The index is lowered before the
      * change and is never too high: if the change fails, entries in flight are not durable. Called with the write lock of the
      * log.
      *
-     * @throws WalStorageFullException if there is no room for the change; nothing has changed
+     * @throws WalStorageFullException if there is no space for the change; nothing has changed
      */
-    void shrink(WalChange change, Bounds fresh, long newIndex) throws IOException {
+    void shrink(WalChange change, Bounds remaining, long newIndex) throws IOException {
         Bounds old = visible.bounds();
         long flushed;
         long oldIndex;
@@ -157,13 +157,13 @@ final class FlushIndex {
             index = flushed;
         }
         shrinks.incrementAndGet();
-        visible.show(fresh);
+        visible.setBounds(remaining);
         try {
             change.run();
             visible.damage.narrow(newIndex + 1, Long.MAX_VALUE, OffsetRanges.NONE);
             flushed = newIndex;
         } catch (WalStorageFullException e) {
-            visible.show(old);
+            visible.setBounds(old);
             flushed = oldIndex;
             throw e;
         } finally {
@@ -172,9 +172,9 @@ final class FlushIndex {
                 shrinking = false;
                 index = flushed;
             }
-            catchUp(); // what became durable meanwhile was not reported; without room, the log is as it was
+            catchUp(); // syncs during the change were not reported, which matters if it was refused
         }
-        ASIDE.execute(commitEvent);
+        OTHER_THREAD.execute(commitEvent);
         pending.completeUpTo(newIndex);
         pending.completeFrom(newIndex + 1);
     }

@@ -9,10 +9,10 @@ import org.apache.ratis.protocol.RaftPeerId;
 /**
  * Tracks the followers that were sent a snapshot. The log keeps the entries after it until they have caught up, or have made no
  * progress for {@link #LIMIT}. Under load, a leader would otherwise purge those entries before the snapshot has arrived, and
- * would have to send snapshots for ever. Thread-safe.
+ * would have to send snapshots forever. Thread-safe.
  */
 public final class FollowerRetention {
-    /** Counted from the follower's last progress. One that makes none for longer may need another snapshot. */
+    /** A follower that makes no progress for this long may need another snapshot. */
     static final Duration LIMIT = Duration.ofMinutes(10);
 
     /** How many entries before a snapshot a purge keeps, for followers that were away for a short time. */

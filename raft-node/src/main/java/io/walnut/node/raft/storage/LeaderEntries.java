@@ -76,7 +76,7 @@ final class LeaderEntries {
     private Optional<CompletableFuture<Long>> tryAppend(
             List<Entry> entries, @Nullable LeaderRequest request, boolean mayTruncate) {
         try (AutoCloseableLock _ = log.writeLock()) {
-            if (request != null && request.previous != null && visible.contradict(request.previous)) {
+            if (request != null && request.previous != null && visible.contradicts(request.previous)) {
                 return Optional.of(CompletableFuture.failedFuture(new IOException(name + ": the entry before those of "
                         + request + " was truncated meanwhile; the log ends at " + visible.lastTermIndex())));
             }
@@ -153,7 +153,7 @@ final class LeaderEntries {
     /** Returns how many of the entries, from the first on, are in the log. */
     private int knownEntries(List<Entry> entries) {
         for (int i = 0; i < entries.size(); i++) {
-            if (visible.contradict(entries.get(i).termIndex())) {
+            if (visible.contradicts(entries.get(i).termIndex())) {
                 return i;
             }
         }

@@ -31,7 +31,7 @@ final class LogStart {
     }
 
     /**
-     * Shows the entries, and hands configurations and the last metadata entry to {@code consumer}.
+     * Makes the entries visible, and passes configurations and the last metadata entry to {@code consumer}.
      *
      * @param storedTerm the latest term that this member has seen
      * @return the last durable entry
@@ -46,8 +46,8 @@ final class LogStart {
         TermIndex snapshot = snapshots.latest().orElse(null);
         snapshots.configuration().ifPresent(consumer);
         if (snapshot != null && SnapshotFit.of(wal, snapshot) == SnapshotFit.UNKNOWN) {
-            long _ = wal.tag(
-                    snapshot.getIndex()); // refuses the start, because an adoption could drop acknowledged entries
+            // This throws and so refuses the start, because an adoption could drop acknowledged entries.
+            long _ = wal.tag(snapshot.getIndex());
         }
         if (snapshot != null && !continues(snapshot)) {
             // A crash came between the publication of an installed snapshot and its adoption.
@@ -70,27 +70,27 @@ final class LogStart {
                 : FollowerRetention.PRESERVED_ENTRIES;
         long first = Math.max(
                 knowsTermBefore(start, lastIndexInSnapshot) ? start : start + 1, lastIndexInSnapshot + 1 - preserved);
-        if (first <= lastIndexInSnapshot && !isWhole(Math.max(start, first - 1), lastIndexInSnapshot)) {
+        if (first <= lastIndexInSnapshot && !isIntact(Math.max(start, first - 1), lastIndexInSnapshot)) {
             first = lastIndexInSnapshot + 1;
         }
         TermIndex before = first > start && first <= lastIndexInSnapshot
                 ? EntryTag.termIndex(wal.tag(first - 1), first - 1)
                 : snapshot;
-        visible.show(new Bounds(first, end - 1, before));
-        visible.learnFrom(Math.max(first, lastIndexInSnapshot));
+        visible.setBounds(new Bounds(first, end - 1, before));
+        visible.cacheTagsFrom(Math.max(first, lastIndexInSnapshot));
         if (first <= lastIndexInSnapshot) {
-            long _ = visible.learnTag(
-                    lastIndexInSnapshot); // it may be the last entry, whose term must be known even after damage
+            // It may be the last entry, whose term must be known even if it is damaged later.
+            long _ = visible.cacheTag(lastIndexInSnapshot);
         }
         loadTail(Math.max(first, lastIndexInSnapshot + 1), end, consumer);
         if (endsUnreadable) {
-            visible.learnTermOfLast(storedTerm);
+            visible.setTermOfLast(storedTerm);
         }
         return Math.max(end - 1, lastIndexInSnapshot);
     }
 
-    /** Shows the entries after a snapshot that was installed while the log was open, and returns its last one. */
-    TermIndex fromInstalled(long lastIndexInSnapshot, FlushIndex flushed, AcknowledgedEntries promised)
+    /** Continues the log after a snapshot that was installed while it was open. Returns the snapshot's last entry. */
+    TermIndex fromInstalled(long lastIndexInSnapshot, FlushIndex flushed, AcknowledgedEntries acknowledged)
             throws IOException {
         snapshots.afterInstall();
         TermIndex snapshot = snapshots
@@ -104,7 +104,7 @@ final class LogStart {
         switch (SnapshotFit.of(wal, snapshot)) {
             case CONTINUES -> visible.hideBefore(lastIndexInSnapshot + 1, snapshot);
             case DIFFERS -> adoption.run();
-            case UNKNOWN -> promised.withoutVote(adoption);
+            case UNKNOWN -> acknowledged.withoutVote(adoption);
         }
         return snapshot;
     }
@@ -118,7 +118,7 @@ final class LogStart {
     }
 
     /** Whether both entries can be read, and no entry between them was cleaned away or lost. */
-    private boolean isWhole(long from, long to) throws WalException {
+    private boolean isIntact(long from, long to) throws WalException {
         return wal.sealedFiles().parts().stream()
                         .noneMatch(part -> (part.isHole() || part.hasGaps())
                                 && part.lsns().to() > from
@@ -134,7 +134,7 @@ final class LogStart {
     /**
      * Handles unreadable entries at the end of the log. Ratis needs the term of the last entry, and so does a repair. That term lies
      * between the term of the last readable entry and the stored term, so it is known if the two are equal. Otherwise the entries are
-     * dropped, and the vote with them.
+     * dropped, and the member gives up its vote.
      *
      * @return whether the log ends with unreadable entries of the stored term
      */
@@ -171,7 +171,7 @@ final class LogStart {
 
         long lastMetadata = RaftLog.INVALID_LOG_INDEX;
         for (long index = from; index < end; index++) {
-            LogEntryBodyCase kind = EntryTag.kind(visible.learnTag(index));
+            LogEntryBodyCase kind = EntryTag.kind(visible.cacheTag(index));
             if (kind == LogEntryBodyCase.CONFIGURATIONENTRY) {
                 consumer.accept(visible.load(index));
             } else if (kind == LogEntryBodyCase.METADATAENTRY && visible.damage.firstFrom(from) > index) {

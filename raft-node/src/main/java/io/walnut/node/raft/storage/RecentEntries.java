@@ -48,8 +48,8 @@ final class RecentEntries {
     }
 
     /**
-     * Only a few applied entries stay, for a slower follower. A leader's entries also keep their parsed form, which the garbage collector
-     * copies while all threads wait.
+     * Only a few applied entries are kept, for slower followers. A leader's entries also keep their parsed form, which the
+     * garbage collector copies while all threads wait.
      */
     private boolean isSpare(long newest) {
         return first <= applied && (bytes > SPARE_BYTES || newest - first > SPARE_ENTRIES);

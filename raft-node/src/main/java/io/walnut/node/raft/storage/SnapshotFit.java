@@ -22,7 +22,7 @@ public enum SnapshotFit {
         }
         for (long at = index; at < wal.endLsn(); at++) {
             long tag = tag(wal, at);
-            // A later entry vouches for a damaged one if it comes from the same leader, or says that it was committed.
+            // A later entry confirms a damaged one if it has the same term, or marks it as committed.
             if (EntryTag.term(tag) == snapshot.getTerm()) {
                 return CONTINUES;
             }
@@ -37,7 +37,8 @@ public enum SnapshotFit {
                 return CONTINUES;
             }
         }
-        // If nothing follows, it is enough that the last readable entry is right. The rest is fetched as committed.
+        // If no readable entry follows, the last readable one must have the snapshot's term. The repair fetches the
+        // rest.
         long last = wal.endLsn() - 1;
         while (last > wal.startLsn() && tag(wal, last) == RecentTags.UNKNOWN) {
             last--;

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  *  +--------+--------+--------+--------+-- - -
  * </pre>
  *
- * Little endian. The CRC covers everything after itself. The history may be incomplete: a member that lacks a part of it proves
- * fewer copies, but never a wrong one. A file that is missing or unusable therefore counts as empty. Thread-safe.
+ * Little endian. The CRC covers everything after itself. The history may be incomplete: a member that lacks a part of it can
+ * verify fewer copies, but never accepts a wrong one. A file that is missing or unusable therefore counts as empty. Thread-safe.
  */
 public final class TermHistory {
     static final String FILE_NAME = "terms";

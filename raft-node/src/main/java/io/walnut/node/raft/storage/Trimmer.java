@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Trims the WAL in the background, up to what snapshots and named logs still need. */
+/** Trims the WAL in the background, up to the first entry that a snapshot or a named log still needs. */
 final class Trimmer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Trimmer.class);
 
@@ -30,7 +30,7 @@ final class Trimmer implements AutoCloseable {
                 Thread.ofPlatform().daemon().name(name + "-trim").factory());
     }
 
-    /** Schedules a trim of everything before {@code lsn} that nothing needs, and returns at once. */
+    /** Schedules a trim of the unneeded entries before {@code lsn}, and returns at once. */
     void trimBefore(long lsn) {
         try {
             executor.execute(() -> trim(lsn));
@@ -49,7 +49,8 @@ final class Trimmer implements AutoCloseable {
         } catch (WalClosedException e) {
             LOG.debug("{}: closed while the log was being trimmed to {}", name, floor, e);
         } catch (WalStorageFullException e) {
-            LOG.warn("{}: no room to trim the log to {}; the next purge retries: {}", name, floor, e.getMessage());
+            LOG.warn(
+                    "{}: no free space to trim the log to {}; the next purge retries: {}", name, floor, e.getMessage());
         } catch (IOException e) {
             onFailure.accept(e);
         }

@@ -59,16 +59,16 @@ final class VisibleEntries {
     // ---- changing
 
     /** Sets the bounds. The caches forget the entries after the last, or everything if this is more than a truncation. */
-    void show(Bounds fresh) {
+    void setBounds(Bounds next) {
         Bounds old = bounds;
-        if (fresh.first == old.first && fresh.last <= old.last) {
-            tags.truncate(fresh.last + 1);
-            recent.truncate(fresh.last + 1);
+        if (next.first == old.first && next.last <= old.last) {
+            tags.truncate(next.last + 1);
+            recent.truncate(next.last + 1);
         } else {
-            tags.reset(fresh.last + 1);
-            recent.reset(fresh.last + 1);
+            tags.reset(next.last + 1);
+            recent.reset(next.last + 1);
         }
-        bounds = fresh;
+        bounds = next;
     }
 
     /** Moves the first visible entry up to {@code first}. The caches stay as they are. */
@@ -76,16 +76,16 @@ final class VisibleEntries {
         bounds = new Bounds(first, bounds.last, before);
     }
 
-    /** Hides nothing if the term of that entry cannot be read, because Ratis closes a division whose log throws. */
+    /** Hides the entries up to {@code index}. Only logs a failure to read its term, because Ratis closes a division whose log throws. */
     void hideUpTo(long index) {
         try {
             hideBefore(index + 1, EntryTag.termIndex(readTag(index), index));
         } catch (WalException e) {
-            LOG.warn("{}: purges nothing up to {}; the next purge tries again: {}", name, index, e.getMessage());
+            LOG.warn("{}: cannot purge up to {}; the next purge retries: {}", name, index, e.getMessage());
         }
     }
 
-    /** The WAL has stored an entry at another index than its own. */
+    /** Thrown if the WAL has stored an entry at an LSN that differs from the entry's index. */
     static final class MisplacedException extends IllegalStateException {
         private static final long serialVersionUID = 1L;
 
@@ -123,21 +123,21 @@ final class VisibleEntries {
         recent.reset(bounds.last + 1);
     }
 
-    /** Loads an entry's tag from the WAL into the cache. To be called in order, up to the last entry, before any is added. */
-    long learnTag(long index) throws WalException {
+    /** Loads an entry's tag from the WAL into the cache. Call this for each entry in order, up to the last one, before any append. */
+    long cacheTag(long index) throws WalException {
         long tag = damage.isRepairable() ? readableTag(index) : wal.tag(index);
         tags.put(index, tag);
         return tag;
     }
 
-    /** Sets the term of the last entry, for which {@link #learnTag} has found none. */
-    void learnTermOfLast(long term) {
+    /** Sets the term of the last entry, for which {@link #cacheTag} has found none. */
+    void setTermOfLast(long term) {
         tags.truncate(bounds.last);
         tags.put(bounds.last, EntryTag.of(term, LogEntryProto.LogEntryBodyCase.LOGENTRYBODY_NOT_SET));
     }
 
-    /** Sets the index from which {@link #learnTag} will be called. */
-    void learnFrom(long index) {
+    /** Sets the index from which {@link #cacheTag} will be called. */
+    void cacheTagsFrom(long index) {
         tags.reset(index);
     }
 
@@ -173,12 +173,14 @@ final class VisibleEntries {
     /**
      * Like {@link #get}, but does not parse. The caller must release the entry.
      *
-     * @param committed whether it may refer to a mapped file, which a truncation would take away
+     * @param committed whether it may refer to a mapped file, which a truncation would unmap
      */
     @Nullable
     Entry serialized(long index, boolean committed) throws IOException {
         Entry entry = recent.get(index);
-        return entry != null ? entry : ifStored(index, () -> damage.noticing(index, () -> stored(index, committed)));
+        return entry != null
+                ? entry
+                : ifStored(index, () -> damage.readOrRecord(index, () -> stored(index, committed)));
     }
 
     private Entry stored(long index, boolean mapped) throws WalException {
@@ -215,15 +217,15 @@ final class VisibleEntries {
 
     /** Reads an entry from the WAL, which must have it. */
     LogEntryProto load(long index) throws IOException {
-        return EntryBytes.decode(damage.noticing(index, () -> {
+        return EntryBytes.decode(damage.readOrRecord(index, () -> {
             WalRecord record = wal.read(index);
-            long _ = ofEntry(record.tag(), index);
+            long _ = requireEntry(record.tag(), index);
             return record.payload();
         }));
     }
 
-    /** Ratis must never see what stands for an accepted loss. Reporting it as damage has the log purged beyond it. */
-    private static long ofEntry(long tag, long index) throws WalCorruptException {
+    /** Ratis must never see the placeholder of an accepted loss. Reporting it as damage makes the repair purge the log beyond it. */
+    private static long requireEntry(long tag, long index) throws WalCorruptException {
         if (tag == EntryTag.ACCEPTED_LOSS) {
             throw lost(index);
         }
@@ -291,7 +293,7 @@ final class VisibleEntries {
     }
 
     /** Whether the log has another entry, or none, at that index. Entries before the first visible one always match. */
-    boolean contradict(TermIndex entry) {
+    boolean contradicts(TermIndex entry) {
         Bounds now = bounds; // those before the first are committed
         return entry.getIndex() > now.last
                 || (entry.getIndex() >= now.first
@@ -314,7 +316,7 @@ final class VisibleEntries {
             return tag;
         }
         try {
-            return damage.noticing(index, () -> ofEntry(wal.tag(index), index));
+            return damage.readOrRecord(index, () -> requireEntry(wal.tag(index), index));
         } catch (WalTrimmedException | WalRangeException e) {
             LOG.debug("{}: entry {} was removed while its term was being looked up", name, index, e);
             return RecentTags.UNKNOWN;

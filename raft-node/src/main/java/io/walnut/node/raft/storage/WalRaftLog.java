@@ -428,7 +428,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
             TermIndex snapshot = start.fromInstalled(lastSnapshotIndex, flushed, acknowledged);
             updateSnapshotIndex(lastSnapshotIndex);
             updatePurgeIndex(lastSnapshotIndex);
-            visible.damage.replacedLog();
+            visible.damage.logReplaced();
             snapshots.installed(null);
             LOG.info("{}: installed snapshot {}; startLsn={}", getName(), snapshot, wal.startLsn());
             return CompletableFuture.completedFuture(lastSnapshotIndex);

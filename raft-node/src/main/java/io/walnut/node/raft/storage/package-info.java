@@ -1,4 +1,13 @@
-/** The Raft log, stored in the WAL: {@code LeaderEntries -> WalRaftLog -> Wal -> FlushIndex}. */
+/**
+ * The Raft log, stored in the WAL. Start at {@link io.walnut.node.raft.storage.WalRaftLog}.
+ *
+ * <pre>
+ *   a leader's own entry ---------------------+
+ *   entries from the leader -> LeaderEntries -+-> WalRaftLog -> VisibleEntries -> Wal
+ *
+ *   a sync of the Wal -> FlushIndex -> Ratis commits
+ * </pre>
+ */
 @NullMarked
 package io.walnut.node.raft.storage;
 

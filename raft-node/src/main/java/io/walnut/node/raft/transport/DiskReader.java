@@ -110,7 +110,7 @@ final class DiskReader {
             return entry == null ? null : Entry.of(entry);
         } catch (IOException | RuntimeException e) {
             if (appender.log != null) {
-                appender.log.damage().holdsUpFollower();
+                appender.log.damage().recordWaitingFollower();
             }
             warn("cannot read entry " + index + ", which follower " + appender.getFollowerId() + " needs", e);
             return null;

@@ -15,7 +15,7 @@ class LeaderContactTest {
     }
 
     @Test
-    void anElectionIsNoReasonToLeave() {
+    void anElectionDoesNotCountAsLostContact() {
         poll(100, true, 10, 10);
         poll(2_400, false, 10, 10);
         assertThat(contact.lost()).isEmpty();
@@ -28,7 +28,7 @@ class LeaderContactTest {
     }
 
     @Test
-    void heartbeatsWithoutEntriesAreNoContact() {
+    void heartbeatsWithoutEntriesDoNotCountAsContact() {
         poll(100, true, 10, 10);
         for (int i = 0; i < 25; i++) {
             poll(100, true, 10, 11 + i);

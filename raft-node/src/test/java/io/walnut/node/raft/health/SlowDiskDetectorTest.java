@@ -70,7 +70,7 @@ class SlowDiskDetectorTest {
     }
 
     @Test
-    void disksThatAreAllSlowAreNoReasonToComplain() {
+    void noProblemIsReportedIfAllDisksAreSlow() {
         for (int i = 0; i < 100; i++) {
             last++;
             pollFor(Duration.ofMillis(500));
@@ -100,7 +100,7 @@ class SlowDiskDetectorTest {
     }
 
     @Test
-    void timeInWhichNobodyLookedDoesNotCount() {
+    void timeWithoutAPollDoesNotCount() {
         last = 1;
         others = 1;
         poll(POLL);
@@ -132,7 +132,7 @@ class SlowDiskDetectorTest {
     }
 
     @Test
-    void aDeposedLeaderThatHangsStaysSickWhenItNoLongerKnowsWhatTheOthersHave() {
+    void aDeposedLeadersDiskStillHangsWhenItNoLongerKnowsWhatTheOthersHave() {
         last = 5;
         others = 5;
         pollFor(Duration.ofSeconds(2));

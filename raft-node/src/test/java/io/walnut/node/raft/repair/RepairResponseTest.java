@@ -29,7 +29,7 @@ class RepairResponseTest {
         return new WalRecord(index, EntryTag.of(ENTRY), ByteBuffer.wrap(ENTRY.toByteArray()));
     }
 
-    private static RepairResponse offer(long committed, List<TermIndex> samples, Map<Long, WalRecord> entries) {
+    private static RepairResponse response(long committed, List<TermIndex> samples, Map<Long, WalRecord> entries) {
         return new RepairResponse(11, committed, 3, samples, entries, List.of(), ImmutableListMultimap.of());
     }
 
@@ -63,32 +63,33 @@ class RepairResponseTest {
             long term,
             long index,
             boolean proved) {
-        RepairResponse offer = offer(committed, List.of(TermIndex.valueOf(term, index)), Map.of(10L, at(10)));
-        assertThat(offer.proves(at(10), ownCommitted, List.of(TermIndex.valueOf(ownTerm, ownIndex))))
+        RepairResponse response = response(committed, List.of(TermIndex.valueOf(term, index)), Map.of(10L, at(10)));
+        assertThat(response.proves(at(10), ownCommitted, List.of(TermIndex.valueOf(ownTerm, ownIndex))))
                 .as(when)
                 .isEqualTo(proved);
     }
 
     @Test
     void aCopyWithOtherBytesOrAnotherIndexIsRefused() throws Exception {
-        RepairResponse offer = offer(5, List.of(TermIndex.valueOf(2, 12)), Map.of(10L, at(10)));
-        assertThat(RepairResponse.decode(offer.encode())).isEqualTo(offer);
-        byte[] bytes = offer.encode().toByteArray();
+        RepairResponse response = response(5, List.of(TermIndex.valueOf(2, 12)), Map.of(10L, at(10)));
+        assertThat(RepairResponse.decode(response.encode())).isEqualTo(response);
+        byte[] bytes = response.encode().toByteArray();
         bytes[bytes.length - 1 - TWO_EMPTY_LISTS] ^= 1;
         assertThatThrownBy(() -> RepairResponse.decode(ByteString.copyFrom(bytes)))
                 .hasMessageContaining("checksum");
         assertThatThrownBy(() -> RepairResponse.decode(
-                        offer(5, List.of(), Map.of(9L, at(9))).encode()))
+                        response(5, List.of(), Map.of(9L, at(9))).encode()))
                 .hasMessageContaining("expected entry 9");
     }
 
     @Test
     void onlyItsOwnTermProvesACopyThatWasSetAside() {
         List<TermIndex> termThree = List.of(TermIndex.valueOf(3, 20));
-        RepairResponse offer = setAside(20, termThree);
-        assertThat(offer.copies(10)).containsExactly(at(10));
-        assertThat(offer.proves(at(10), 20, termThree)).isFalse();
-        assertThat(offer.proves(at(10), 20, List.of(TermIndex.valueOf(2, 10)))).isTrue();
+        RepairResponse response = setAside(20, termThree);
+        assertThat(response.copies(10)).containsExactly(at(10));
+        assertThat(response.proves(at(10), 20, termThree)).isFalse();
+        assertThat(response.proves(at(10), 20, List.of(TermIndex.valueOf(2, 10))))
+                .isTrue();
     }
 
     @ParameterizedTest(name = "term {0} at index {1}: {2}")
@@ -101,12 +102,12 @@ class RepairResponseTest {
 
     @Test
     void termsAndCopiesThatWereSetAsideTravelAfterWhatOlderVersionsRead() throws Exception {
-        RepairResponse offer = setAside(5, List.of());
-        assertThat(RepairResponse.decode(offer.encode())).isEqualTo(offer);
+        RepairResponse response = setAside(5, List.of());
+        assertThat(RepairResponse.decode(response.encode())).isEqualTo(response);
 
-        RepairResponse plain = offer(5, List.of(), Map.of());
+        RepairResponse plain = response(5, List.of(), Map.of());
         ByteString older = plain.encode().substring(0, plain.encode().size() - TWO_EMPTY_LISTS);
-        assertThat(offer.encode().startsWith(older)).isTrue();
+        assertThat(response.encode().startsWith(older)).isTrue();
         assertThat(RepairResponse.decode(older)).isEqualTo(plain);
     }
 }

@@ -14,7 +14,7 @@ class FollowerRetentionTest {
     private final FollowerRetention followers = new FollowerRetention(nanoTime::get);
 
     @Test
-    void keepsWhatTheSlowestNeedsNext() {
+    void keepsTheNextEntryOfTheSlowestFollower() {
         assertThat(followers.firstKept()).isEqualTo(Long.MAX_VALUE);
         followers.began(N2, 10_000);
         followers.began(N3, 20_000);
@@ -52,7 +52,7 @@ class FollowerRetentionTest {
     }
 
     @Test
-    void nobodyIsWaitedForWithoutEnd() {
+    void aFollowerWithoutProgressIsForgotten() {
         followers.began(N2, 10_000);
         nanoTime.addAndGet(FollowerRetention.LIMIT.toNanos());
         assertThat(followers.firstKept()).isEqualTo(Long.MAX_VALUE);

@@ -33,7 +33,7 @@ class RecentTagsTest {
     }
 
     @Test
-    void whatWasOverwrittenIsUnknownAfterATruncation() {
+    void overwrittenTagsAreUnknownAfterATruncation() {
         RecentTags tags = new RecentTags(CAPACITY, 0);
         for (long index = 0; index < 3 * CAPACITY; index++) {
             tags.put(index, index);

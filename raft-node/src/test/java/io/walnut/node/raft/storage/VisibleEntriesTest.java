@@ -43,15 +43,15 @@ class VisibleEntriesTest {
                 assertThat(wal.append(Batch.of(TAG, ByteBuffer.allocate(10)))).isEqualTo(index);
             }
             VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"));
-            visible.show(new Bounds(0, 6, null));
+            visible.setBounds(new Bounds(0, 6, null));
             AtomicBoolean end = new AtomicBoolean();
             CompletableFuture<Long> highestTerm = CompletableFuture.supplyAsync(
                     () -> highestTerm(visible, end),
                     task -> Thread.ofPlatform().daemon().start(task));
             for (int round = 0; round < ROUNDS && !highestTerm.isDone(); round++) {
-                visible.show(new Bounds(0, 9, null));
+                visible.setBounds(new Bounds(0, 9, null));
                 Thread.onSpinWait();
-                visible.show(new Bounds(0, 6, null));
+                visible.setBounds(new Bounds(0, 6, null));
             }
             end.set(true);
             assertThat(highestTerm.get(10, TimeUnit.SECONDS)).isEqualTo(TERM);
@@ -82,7 +82,7 @@ class VisibleEntriesTest {
             assertThat(freed).isEmpty();
 
             try (Entry beingSent = Objects.requireNonNull(visible.serialized(2, false))) {
-                visible.show(new Bounds(0, 0, null));
+                visible.setBounds(new Bounds(0, 0, null));
                 assertThat(freed).containsExactly(1L);
                 assertThat(beingSent.parse()).isEqualTo(entry(2, 10));
             }
@@ -105,7 +105,7 @@ class VisibleEntriesTest {
         }
         try (Wal wal = Wal.open(directory, options)) {
             VisibleEntries visible = new VisibleEntries("test", wal, new Damage("test"));
-            visible.show(new Bounds(0, 30, null));
+            visible.setBounds(new Bounds(0, 30, null));
             for (boolean committed : List.of(true, false)) {
                 try (Entry entry = Objects.requireNonNull(visible.serialized(3, committed))) {
                     assertThat(entry.bytes().isDirect()).isEqualTo(committed);

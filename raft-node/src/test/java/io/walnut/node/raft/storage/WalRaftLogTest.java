@@ -116,7 +116,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void theFlushIndexMovesThenTheDivisionIsToldThenTheFutureCompletes() throws Exception {
+    void theFlushIndexMovesThenTheDivisionIsNotifiedThenTheFutureCompletes() throws Exception {
         CompletableFuture<Long> future = append(entry(TERM, 0));
         future.thenAccept(_ -> {
                     assertThat(log.getFlushIndex()).isZero();
@@ -189,7 +189,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aContradictionIsTruncatedAndTheDivisionHearsOfEveryEntryThatGoes() throws Exception {
+    void aConflictIsTruncatedAndTheDivisionIsNotifiedOfEachRemovedEntry() throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
         List<LogEntryProto> other = new ArrayList<>(entries(TERM, 4, 6));
         other.addAll(entries(TERM + 1, 6, 8));
@@ -206,13 +206,13 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aFullDiskRefusesTheLeadersEntriesAsIfTheyHadNotComeAndTakesThemWhenThereIsRoom() throws Exception {
+    void aFullDiskRefusesTheLeadersEntriesUntilThereIsSpace() throws Exception {
         ByteString large = ByteString.copyFrom(new byte[1 << 20]);
         disk.full(true);
         long next = 0;
         Throwable refusal = null;
         for (; refusal == null; next++) {
-            assertThat(next).as("entries taken without room for a segment").isLessThan(40);
+            assertThat(next).as("entries accepted without space for a segment").isLessThan(40);
             refusal = failure(log.append(List.of(entry(TERM, next, large))).getFirst());
         }
         long refused = next - 1;
@@ -278,7 +278,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aFailedSyncEndsTheLogForGood() throws Exception {
+    void aFailedSyncFailsTheLogPermanently() throws Exception {
         disk.fail();
         CompletableFuture<Long> future = append(entry(TERM, 0));
         assertThat(failure(future)).isNotNull();
@@ -310,7 +310,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void whatBecomesDurableDuringATruncationIsTold() throws Exception {
+    void aSyncDuringATruncationIsReported() throws Exception {
         append(entry(TERM, 0)).get(10, TimeUnit.SECONDS);
         disk.hold();
         CompletableFuture<Long> below = log.append(entries(TERM, 1, 11)).getFirst();
@@ -329,7 +329,7 @@ public class WalRaftLogTest {
      * threads make that thread frequent.
      */
     @Test
-    void whatIsToldLateOfATruncatedEntryDoesNotCompleteTheOneInItsPlace() throws Exception {
+    void aLateSyncOfATruncatedEntryDoesNotCompleteItsReplacement() throws Exception {
         CountDownLatch telling = new CountDownLatch(1);
         CountDownLatch goOn = new CountDownLatch(1);
         CompletableFuture<Thread> teller = new CompletableFuture<>();
@@ -398,7 +398,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aDeposedLeaderTakesNothingAway() throws Exception {
+    void aDeposedLeaderTruncatesNothing() throws Exception {
         log.append(entries(TERM, 0, 5)).getFirst().get(10, TimeUnit.SECONDS);
         log.append(entries(TERM + 1, 5, 7)).getFirst().get(10, TimeUnit.SECONDS);
         currentTerm.set(TERM + 1);
@@ -408,11 +408,11 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void entriesWhosePlaceIsGoneAreNotTaken() throws Exception {
+    void entriesAfterATruncatedEntryAreRefused() throws Exception {
         log.append(entries(TERM, 0, 5)).getFirst().get(10, TimeUnit.SECONDS);
         log.append(entries(TERM + 1, 3, 5)).getFirst().get(10, TimeUnit.SECONDS);
         currentTerm.set(TERM + 1);
-        // They followed on entry 4 of TERM when Ratis looked, and another 4 is there now.
+        // They followed on entry 4 of TERM when Ratis checked, and another 4 is there now.
         assertThat(appendFor(new LeaderRequest(TERM + 1, TermIndex.valueOf(TERM, 4)), entries(TERM, 5, 6)))
                 .failsWithin(10, TimeUnit.SECONDS)
                 .withThrowableThat()
@@ -421,7 +421,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aLeaderInOfficeReplacesWhatContradictsIt() throws Exception {
+    void theCurrentLeaderReplacesConflictingEntries() throws Exception {
         log.append(entries(TERM, 0, 5)).getFirst().get(10, TimeUnit.SECONDS);
         currentTerm.set(TERM + 1);
         assertThat(appendFor(new LeaderRequest(TERM + 1, TermIndex.valueOf(TERM, 2)), entries(TERM + 1, 3, 4))
@@ -433,7 +433,7 @@ public class WalRaftLogTest {
     // ---- truncate
 
     @Test
-    void aTruncationWithoutRoomIsRefusedAndChangesNothing() throws Exception {
+    void aTruncationOnAFullDiskIsRefusedAndChangesNothing() throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
         disk.full(true);
         assertThat(failure(log.append(entries(TERM + 1, 6, 8)).getFirst())).isNotNull();
@@ -450,7 +450,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void whatBecomesDurableDuringATruncationWithoutRoomIsTold() throws Exception {
+    void aSyncDuringARefusedTruncationIsReported() throws Exception {
         append(entry(TERM, 0)).get(10, TimeUnit.SECONDS);
         disk.hold();
         CompletableFuture<Long> below = log.append(entries(TERM, 1, 11)).getFirst();
@@ -480,7 +480,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void whoWaitsForATruncatedEntryIsNotToldOfAFailure() throws Exception {
+    void theFutureOfATruncatedEntryDoesNotFail() throws Exception {
         CompletableFuture<Long> future = log.append(entries(TERM, 0, 10)).getFirst();
         log.truncate(5);
         assertThat(future.get(10, TimeUnit.SECONDS)).isEqualTo(9);
@@ -543,7 +543,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void whatIsNotThereIsNull() throws Exception {
+    void aMissingEntryIsNull() throws Exception {
         assertThat(log.get(0)).isNull();
         assertThat(log.getTermIndex(0)).isNull();
         assertThat(log.getLastEntryTermIndex()).isNull();
@@ -554,7 +554,7 @@ public class WalRaftLogTest {
     // ---- purge
 
     @Test
-    void whatAFollowerNeedsBehindItsSnapshotIsNotPurged() throws Exception {
+    void entriesThatAFollowerNeedsAfterItsSnapshotAreNotPurged() throws Exception {
         RaftServerConfigKeys.Log.setPurgePreservationLogNum(properties, 0);
         int entries = 2 * FollowerRetention.PRESERVED_ENTRIES;
         log.append(entries(TERM, 0, entries)).getFirst().get(10, TimeUnit.SECONDS);
@@ -643,11 +643,11 @@ public class WalRaftLogTest {
     @Test
     void entriesThatAreBeingDroppedCannotWinTheVoteBack(@TempDir Path group) throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
-        AcknowledgedEntries promised = log.promisedEntries();
-        promised.keptBy(new LostEntryDetector(group));
-        promised.withoutVote(
-                () -> assertThat(promised.holds(TermIndex.valueOf(TERM, 9))).isFalse());
-        assertThat(promised.holds(TermIndex.valueOf(TERM, 9))).isTrue();
+        AcknowledgedEntries acknowledged = log.promisedEntries();
+        acknowledged.keptBy(new LostEntryDetector(group));
+        acknowledged.withoutVote(
+                () -> assertThat(acknowledged.holds(TermIndex.valueOf(TERM, 9))).isFalse());
+        assertThat(acknowledged.holds(TermIndex.valueOf(TERM, 9))).isTrue();
     }
 
     /** Flips a byte of its command. */
@@ -688,7 +688,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void whoWaitsForAnEntryThatASnapshotReplacesIsNotLeftWaiting() throws Exception {
+    void theFutureOfAnEntryThatASnapshotReplacesCompletes() throws Exception {
         CompletableFuture<Long> future = log.append(entries(TERM, 0, 10)).getFirst();
         snapshots.latest = TermIndex.valueOf(TERM, 99);
         log.onSnapshotInstalled(99);
@@ -716,7 +716,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aCrashBetweenPublicationAndAdoptionIsMadeGoodAtTheOpen() throws Exception {
+    void aCrashBetweenPublicationAndAdoptionIsRecoveredFrom() throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
         snapshots.latest = TermIndex.valueOf(TERM + 1, 20);
         reopen();
@@ -794,7 +794,7 @@ public class WalRaftLogTest {
 
     /** As the log closes, so that nobody is told of the failure: who waits is, all the same. */
     @Test
-    void whoWaitsWhileTheLogClosesIsAnsweredWhenTheDiskFails() throws Exception {
+    void pendingFuturesCompleteIfTheDiskFailsWhileTheLogCloses() throws Exception {
         append(entry(TERM, 0)).get(10, TimeUnit.SECONDS);
         disk.hold();
         CompletableFuture<Long> future = append(entry(TERM, 1));
@@ -815,7 +815,7 @@ public class WalRaftLogTest {
     }
 
     @Test
-    void aClosedLogTakesNothing() throws IOException {
+    void aClosedLogRefusesAppends() throws IOException {
         log.close();
         assertThatThrownBy(() -> log.append(entries(TERM, 0, 1))).isInstanceOf(RuntimeException.class);
     }
@@ -838,26 +838,26 @@ public class WalRaftLogTest {
                         StartRefusedException.class, e -> assertThat(e.reason()).isEqualTo(Reason.VOTE_LOST));
     }
 
-    // ---- what was promised
+    // ---- acknowledged entries
 
     @Test
-    void whatIsPromisedSurvivesATruncationAndAnInstalledSnapshot() throws Exception {
+    void acknowledgedEntriesSurviveATruncationAndAnInstalledSnapshot() throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
         log.updateCommitIndex(5, TERM, false);
-        TermIndex promised = TermIndex.valueOf(TERM, 5);
-        assertThat(log.promisedEntries().committed()).isEqualTo(promised);
+        TermIndex acknowledged = TermIndex.valueOf(TERM, 5);
+        assertThat(log.promisedEntries().committed()).isEqualTo(acknowledged);
         assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM, 9))).isTrue();
 
         log.append(entries(TERM + 1, 6, 8)).getFirst().get(10, TimeUnit.SECONDS);
-        assertThat(log.promisedEntries().holds(promised)).isTrue();
+        assertThat(log.promisedEntries().holds(acknowledged)).isTrue();
         assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM, 7))).isFalse();
         assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM, 9))).isFalse();
         reopen();
-        assertThat(log.promisedEntries().holds(promised)).isTrue();
+        assertThat(log.promisedEntries().holds(acknowledged)).isTrue();
 
         snapshots.latest = TermIndex.valueOf(TERM + 1, 20);
         log.onSnapshotInstalled(20).get(10, TimeUnit.SECONDS);
-        assertThat(log.promisedEntries().holds(promised)).isTrue();
+        assertThat(log.promisedEntries().holds(acknowledged)).isTrue();
         assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM + 1, 21))).isFalse();
         assertThat(log.promisedEntries().committed()).isEqualTo(TermIndex.valueOf(TERM + 1, 20));
     }

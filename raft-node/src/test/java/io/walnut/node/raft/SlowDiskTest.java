@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Members whose disks hang or are slow, each by itself. */
 @Tag("full")
-class SickDiskTest {
+class SlowDiskTest {
     @TempDir
     Path directory = Path.of(".");
 
@@ -86,32 +86,32 @@ class SickDiskTest {
 
     @Test
     void aLeaderWhoseDiskHangsIsReplacedAndGoesOnAsAFollowerWhenTheDiskAnswers() {
-        String sick = cluster.awaitLeader();
-        delay(sick, Duration.ofDays(1));
+        String slow = cluster.awaitLeader();
+        delay(slow, Duration.ofDays(1));
         // Each from a thread of its own: with the log's lock taken the call itself waits.
         for (int i = 0; i < 3; i++) {
             String text = "in doubt " + i;
             Thread.startVirtualThread(() -> {
-                CompletableFuture<?> _ = submitTo(sick, text);
+                CompletableFuture<?> _ = submitTo(slow, text);
             });
         }
 
-        String next = awaitLeaderOtherThan(sick);
+        String next = awaitLeaderOtherThan(slow);
         submitTo(next, "after").orTimeout(20, TimeUnit.SECONDS).join();
 
         await(
                 "the hang is noticed",
-                () -> cluster.node(sick).slowDisk().orElse("").contains("does not answer"));
-        RaftStatus status = cluster.node(sick).status();
+                () -> cluster.node(slow).slowDisk().orElse("").contains("does not answer"));
+        RaftStatus status = cluster.node(slow).status();
         assertThat(status.troubles())
                 .singleElement()
                 .asString()
-                .contains("the disk of node " + sick + " does not answer");
-        assertThat(status.whyNotReady(cluster.node(sick).isReadyLeader())).isPresent();
-        assertThat(cluster.node(sick).stale()).isPresent();
+                .contains("the disk of node " + slow + " does not answer");
+        assertThat(status.whyNotReady(cluster.node(slow).isReadyLeader())).isPresent();
+        assertThat(cluster.node(slow).stale()).isPresent();
 
-        delay(sick, Duration.ZERO);
-        await(sick + " follows", () -> cluster.state(sick).texts().contains("after"));
+        delay(slow, Duration.ZERO);
+        await(slow + " follows", () -> cluster.state(slow).texts().contains("after"));
         assertThat(cluster.node(next).isReadyLeader()).isTrue();
         assertThat(cluster.failures()).isEmpty();
         cluster.awaitEqual();
@@ -119,27 +119,27 @@ class SickDiskTest {
 
     @Test
     void aLeaderWhoseDiskIsSlowIsReplaced() {
-        String sick = cluster.awaitLeader();
-        delay(sick, Duration.ofMillis(500));
+        String slow = cluster.awaitLeader();
+        delay(slow, Duration.ofMillis(500));
 
-        await("a leader other than " + sick, () -> {
-            if (leaderOtherThan(sick) == null) {
-                submitTo(sick, "slow")
+        await("a leader other than " + slow, () -> {
+            if (leaderOtherThan(slow) == null) {
+                submitTo(slow, "slow")
                         .exceptionally(_ -> new Applied(0, ByteBuffer.allocate(0)))
                         .join();
             }
-            return leaderOtherThan(sick) != null;
+            return leaderOtherThan(slow) != null;
         });
-        String next = awaitLeaderOtherThan(sick);
+        String next = awaitLeaderOtherThan(slow);
         for (int i = 0; i < 20; i++) {
             submitTo(next, "quick " + i).orTimeout(20, TimeUnit.SECONDS).join();
         }
 
         assertThat(cluster.node(next).isReadyLeader()).isTrue();
-        assertThat(cluster.node(sick).status().troubles())
+        assertThat(cluster.node(slow).status().troubles())
                 .singleElement()
                 .asString()
-                .contains("the disk of node " + sick);
+                .contains("the disk of node " + slow);
     }
 
     @Test
