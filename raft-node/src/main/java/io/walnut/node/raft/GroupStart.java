@@ -26,12 +26,10 @@ import io.walnut.node.raft.transport.OtherClusters;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
-import io.walnut.node.raft.vote.VoteGuard;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
 import java.io.IOException;
@@ -87,7 +85,6 @@ final class GroupStart {
 
     private final RaftGroupId groupId;
     private final LostEntryDetector lostEntries;
-    private final EmptyVoters emptyVoters = new EmptyVoters();
     private volatile RaftServer.@Nullable Division created;
 
     /** See {@link RaftGroupNode#start(RaftOptions, Consumer)} for the contract. */
@@ -110,16 +107,20 @@ final class GroupStart {
         this.timer = new ScheduledThreadPoolExecutor(
                 1, Thread.ofPlatform().daemon().name(nodeId + "-raft-timer").factory());
 
-        this.lostEntries = new LostEntryDetector(directory);
-        this.members = new Membership(
-                nodeId, options.peers(), options.seeds(), directory, lostEntries, emptyVoters, watchdog::fail);
-
         SyncTimes syncs = new SyncTimes(options.walObserver(), System::nanoTime);
         this.storage = new GroupStorage(
                 state, directory, options.wal().withObserver(syncs), applied, this::checkAcknowledgedEntries);
-        lostEntries.abstainWhile(storage.maintenance()::whyAbstain);
-        lostEntries.standOnlyIf(storage.maintenance()::mayLead);
         this.stateMachine = new WalnutStateMachine(state, storage, applied, timer, watchdog::fail);
+
+        this.lostEntries = new LostEntryDetector(directory);
+        this.members = new Membership(
+                nodeId,
+                options.peers(),
+                options.seeds(),
+                directory,
+                lostEntries,
+                storage.maintenance()::damageFacts,
+                watchdog::fail);
 
         this.freeSpace = new FreeSpaceMonitor(
                 nodeId,
@@ -127,7 +128,7 @@ final class GroupStart {
                 options.wal().segmentBytes(),
                 System::nanoTime);
         this.health = new MemberHealth(
-                nodeId, freeSpace, syncs, storage.maintenance(), lostEntries::problem, options.guard());
+                nodeId, freeSpace, syncs, storage.maintenance(), members::votingProblem, options.guard());
     }
 
     private RaftGroupNode run() throws IOException {
@@ -162,7 +163,6 @@ final class GroupStart {
         SnapshotReceiver receiver = storage.snapshots().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
         interceptors.addAll(storage.maintenance().peerCalls());
-        interceptors.add(new VoteGuard(lostEntries, GroupKind.of(options.groupId())));
         interceptors.add(FollowerFields.from(health::followerFields));
         interceptors.add(AlarmWatch.receiver(health, this::isLeader));
         int port = options.listenPort() == 0 ? options.self().port() : options.listenPort();
@@ -172,10 +172,6 @@ final class GroupStart {
                         : new InetSocketAddress(options.bindHost(), port),
                 options.guard(),
                 interceptors,
-                // Ratis would close a removed member. Ours keeps running, so that it can be added again.
-                vote -> emptyVoters.apply(vote).toBuilder()
-                        .clearShouldShutdown()
-                        .build(),
                 members.roster(),
                 options.snapshots().sendRate());
     }
@@ -200,8 +196,7 @@ final class GroupStart {
     /** Compares the recovered log with what this member has acknowledged, before the member takes part in the group. */
     private void checkAcknowledgedEntries(RaftServer.Division division) throws IOException {
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
-        boolean alone = members.checkDirectory();
-        lostEntries.open(log.promisedEntries(), alone, allowed -> ElectionPause.set(division, allowed));
+        members.open(log.promisedEntries());
         log.promisedEntries().keptBy(lostEntries);
     }
 

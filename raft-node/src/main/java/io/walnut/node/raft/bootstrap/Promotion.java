@@ -7,8 +7,8 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.PromotionMark;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -124,7 +124,7 @@ public final class Promotion {
                     wal.read(last).payload(),
                     state,
                     wal);
-            EmptyVoters.promotedAt(group, last);
+            PromotionMark.write(group, last);
         }
         // An older snapshot lacks records, and must never be sent in place of this one.
         snapshots.keepLatest();

@@ -6,7 +6,7 @@ import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.EmptyVoters;
+import io.walnut.node.raft.vote.PromotionMark;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -73,7 +73,7 @@ public final class RestoredMember implements AutoCloseable {
             VoteStore.open(group, member.groupId(), member.nodeId(), storage.getMetadataFile(), true)
                     .persist(RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf("")));
         }
-        EmptyVoters.promotedAt(group, index());
+        PromotionMark.write(group, index());
     }
 
     @Override

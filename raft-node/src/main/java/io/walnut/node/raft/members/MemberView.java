@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class MemberView {
     final String self;
     final MemberList file;
-    final boolean joins;
+    final boolean mustJoin;
     private final boolean override;
 
     private volatile RaftServer.@Nullable Division division;
@@ -43,7 +43,7 @@ final class MemberView {
                                 "",
                                 false))
                         .toList());
-        this.joins = seeds.joins() || file.find(self).isEmpty();
+        this.mustJoin = seeds.joins() || file.find(self).isEmpty();
         this.override = seeds.override();
         this.heard = file;
     }
@@ -126,7 +126,7 @@ final class MemberView {
 
     /** Whether this node, after the loss of its disk, would found a group without asking anybody. */
     boolean foundsAlone() {
-        return !joins && file.members().size() == 1;
+        return !mustJoin && file.members().size() == 1;
     }
 
     boolean isOnlyVoter() {

@@ -5,8 +5,8 @@ import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.EmptyVoters;
 import io.walnut.node.raft.vote.LostEntryDetector;
+import io.walnut.node.raft.vote.VotingRule.DamageFacts;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,7 +42,8 @@ public final class Membership {
 
     private final MemberView view;
     private final PeerDiscovery search;
-    private final DirectoryGuard guard;
+    private final VoteGuard guard;
+    private final LostEntryDetector lostEntries;
 
     private volatile Supplier<Optional<String>> health = () -> Optional.of("it is starting");
     private volatile IntSupplier damagedPlaces = () -> 0;
@@ -58,12 +59,13 @@ public final class Membership {
             List<Peer> peers,
             Seeds seeds,
             Path groupDirectory,
-            LostEntryDetector promises,
-            EmptyVoters promoted,
+            LostEntryDetector lostEntries,
+            Supplier<DamageFacts> damage,
             Consumer<Throwable> onForeign) {
         this.view = new MemberView(self, peers, seeds);
         this.search = new PeerDiscovery(view);
-        this.guard = new DirectoryGuard(view, search, promises, promoted, groupDirectory, onForeign);
+        this.guard = new VoteGuard(view, search, lostEntries, damage, groupDirectory, onForeign);
+        this.lostEntries = lostEntries;
     }
 
     // ---- state
@@ -85,6 +87,11 @@ public final class Membership {
                         .filter(self -> self.state() == Member.State.DRAINED)
                         .map(self -> "this node is drained; 'walnut cluster promote " + self.id()
                                 + "' puts it back into service"));
+    }
+
+    /** Says why this member does not vote, or which acknowledged entries its leader has lost. Never blocks. */
+    public Optional<String> votingProblem() {
+        return guard.eligibility.problem();
     }
 
     /** On a ready leader, returns the last entry that each other member is known to have, including learners. */
@@ -133,7 +140,8 @@ public final class Membership {
         return List.of(
                 new UnknownPeerFilter(view, security),
                 PeerRequests.serve(MembershipReport.REQUEST, (_, _) -> report().encode()),
-                guard);
+                guard,
+                lostEntries.receiver());
     }
 
     /** From now on, the group decides which nodes may connect to the peer port. */
@@ -143,13 +151,12 @@ public final class Membership {
     }
 
     /**
-     * To be called when the log is open, before the {@link LostEntryDetector} is.
+     * Checks the directory and opens the {@link LostEntryDetector}. Call it when the log is open, before Ratis uses it.
      *
-     * @return whether there is no other voter that could send lost entries again
      * @throws StartRefusedException if the directory cannot be trusted
      */
-    public boolean checkDirectory() throws IOException {
-        return guard.open();
+    public void open(LostEntryDetector.Log log) throws IOException {
+        guard.open(log);
     }
 
     /**

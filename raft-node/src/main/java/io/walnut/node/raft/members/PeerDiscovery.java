@@ -69,12 +69,12 @@ final class PeerDiscovery {
     }
 
     /** Waits until the others have been asked once. Returns false if that takes too long. */
-    boolean awaitFirstLook() throws InterruptedException {
+    boolean awaitFirstPoll() throws InterruptedException {
         return looked.await(2 * MemberPoll.PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Whether another node has shown that the group exists already. */
-    boolean foundGroup() {
+    boolean groupExists() {
         return founded || !turnedAwayBy.isEmpty();
     }
 

@@ -6,25 +6,25 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 
 /**
- * What a leader or a candidate says about its group, in field numbers of the request's header that Ratis does not use. Older
- * versions send none, which reads as empty, false and 0.
+ * What a leader or a candidate says about its group, in field numbers of the request's header that Ratis does not use. A missing
+ * field reads as empty, false or 0.
  *
  * @param history see {@link MemberList#history}
- * @param firm whether no leader can replace that id any more
- * @param founding whether the group has committed nothing yet, as far as the sender knows
+ * @param historyCommitted whether no leader can replace that id any more
+ * @param bootstrapping whether the group has committed nothing yet, as far as the sender knows
  */
-record SenderFields(String history, boolean firm, boolean founding, int voters) {
+record SenderFields(String history, boolean historyCommitted, boolean bootstrapping, int voters) {
     private static final int HISTORY = 7421;
-    private static final int FIRM = 7422;
-    private static final int FOUNDING = 7423;
+    private static final int HISTORY_COMMITTED = 7422;
+    private static final int BOOTSTRAPPING = 7423;
     private static final int VOTERS = 7424;
 
     RaftRpcRequestProto addTo(RaftRpcRequestProto header) {
         return header.toBuilder()
                 .setUnknownFields(UnknownFieldSet.newBuilder()
                         .mergeLengthDelimitedField(HISTORY, ByteString.copyFromUtf8(history))
-                        .mergeVarintField(FIRM, firm ? 1 : 0)
-                        .mergeVarintField(FOUNDING, founding ? 1 : 0)
+                        .mergeVarintField(HISTORY_COMMITTED, historyCommitted ? 1 : 0)
+                        .mergeVarintField(BOOTSTRAPPING, bootstrapping ? 1 : 0)
                         .mergeVarintField(VOTERS, voters)
                         .build())
                 .build();
@@ -35,8 +35,8 @@ record SenderFields(String history, boolean firm, boolean founding, int voters) 
         List<ByteString> history = fields.getField(HISTORY).getLengthDelimitedList();
         return new SenderFields(
                 history.isEmpty() ? "" : history.getFirst().toStringUtf8(),
-                number(fields, FIRM) != 0,
-                number(fields, FOUNDING) != 0,
+                number(fields, HISTORY_COMMITTED) != 0,
+                number(fields, BOOTSTRAPPING) != 0,
                 number(fields, VOTERS));
     }
 

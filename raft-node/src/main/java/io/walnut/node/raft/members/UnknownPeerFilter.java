@@ -1,6 +1,7 @@
 package io.walnut.node.raft.members;
 
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.VotingRule;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.util.Optional;
@@ -11,25 +12,23 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
 /**
- * With TLS, lets a member that has missed a join elect and follow the new member. A majority that needs both would otherwise have
- * no leader.
- *
- * <p>While this member has no leader, an unknown node with a valid certificate may connect. It may only ask for a vote or send a
- * heartbeat, and must name the random id of this group's history, which it has if it was ever a member. Raft then judges its term
- * and its log. Once it leads, it may send everything. Thread-safe.
+ * With TLS, refuses the connections and requests of nodes that are neither known members nor the leader, with the exception that
+ * {@link VotingRule#admitUnknownNode} makes for a node whose join this member has missed. Thread-safe.
  */
 final class UnknownPeerFilter implements PeerCall.Interceptor {
     private final MemberView view;
-    private final AccessControl guard;
+    private final AccessControl access;
 
-    UnknownPeerFilter(MemberView view, AccessControl guard) {
+    UnknownPeerFilter(MemberView view, AccessControl access) {
         this.view = view;
-        this.guard = guard;
+        this.access = access;
     }
 
     /** Whether a node that is not known as a member may connect. */
     boolean mayConnect(String id) {
-        return view.leader().map(id::equals).orElseGet(this::hasHistory);
+        Optional<String> leader = view.leader();
+        // Its requests are checked one by one, so assume the best about them here.
+        return leader.equals(Optional.of(id)) || admits(leader.isPresent(), true, hasHistory());
     }
 
     private boolean hasHistory() {
@@ -39,11 +38,11 @@ final class UnknownPeerFilter implements PeerCall.Interceptor {
 
     @Override
     public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
-        if (!guard.usesTls() || isAllowed(call)) {
+        if (!access.usesTls() || isAllowed(call)) {
             return next.handle(call);
         }
         return CompletableFuture.failedFuture(
-                new IOException(guard.refused("", "a request (peer port)", guard.notAMember(call.from()))));
+                new IOException(access.refused("", "a request (peer port)", access.notAMember(call.from()))));
     }
 
     private boolean isAllowed(PeerCall call) {
@@ -51,12 +50,18 @@ final class UnknownPeerFilter implements PeerCall.Interceptor {
         if (leader.equals(Optional.of(call.from())) || view.contacts().contains(call.from())) {
             return true;
         }
-        return leader.isEmpty()
-                && switch (call.request()) {
-                    case RequestVoteRequestProto vote -> namesHistory(vote.getServerRequest());
-                    case AppendEntriesRequestProto entries -> namesHistory(entries.getServerRequest());
-                    default -> false;
-                };
+        RaftRpcRequestProto header = switch (call.request()) {
+            case RequestVoteRequestProto vote -> vote.getServerRequest();
+            case AppendEntriesRequestProto entries -> entries.getServerRequest();
+            default -> null;
+        };
+        return admits(leader.isPresent(), header != null, header != null && namesHistory(header));
+    }
+
+    private static boolean admits(boolean hasLeader, boolean electionRequest, boolean sameHistory) {
+        return VotingRule.admitUnknownNode(hasLeader, electionRequest, sameHistory)
+                        .effect()
+                == VotingRule.Effect.CONTINUE;
     }
 
     private boolean namesHistory(RaftRpcRequestProto header) {

@@ -6,13 +6,14 @@ import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.VotingRule;
+import io.walnut.node.raft.vote.VotingRule.DamageFacts;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -76,34 +77,22 @@ public final class StorageMaintenance {
         return now;
     }
 
-    /**
-     * Whether this member may stand for election. Its Raft log must be whole. Damage in entries that a snapshot covers counts only
-     * until a repair has been tried: Raft no longer needs them, and one record that is lost everywhere must not stop all elections.
-     */
-    public boolean mayLead() {
+    /** Describes the damage for {@link VotingRule#eligibility}. Never blocks. */
+    public DamageFacts damageFacts() {
         MaintenanceLoop now = chores;
-        return damage.places() == 0
-                || !damage.isRepairable()
-                || (now != null
-                        && now.tried == damage.findings()
-                        && damage.firstFrom(Math.min(now.store.snapshotIndex(), now.store.applied()) + 1)
-                                == Long.MAX_VALUE);
-    }
-
-    /**
-     * Says why this member does not vote now. One that may not lead does not vote either, unless there is no leader and the members
-     * that answer have no copy for it. Only a leader can help it then, with a snapshot or with entries that replace the damaged ones.
-     * The vote is safe because it depends on the end of the log alone, which is known.
-     */
-    public Optional<String> whyAbstain() {
-        MaintenanceLoop now = chores;
-        return mayLead()
-                        || (now != null
-                                && now.hasAskedInVain()
-                                && now.others.leader().isEmpty())
-                ? Optional.empty()
-                : Optional.of(
-                        "this node has damaged entries; it does not vote until it has fetched them from another member");
+        if (damage.places() == 0) {
+            return DamageFacts.NONE;
+        }
+        if (now == null) {
+            return new DamageFacts(true, damage.isRepairable(), false, false, false, false);
+        }
+        return new DamageFacts(
+                true,
+                damage.isRepairable(),
+                now.tried == damage.findings(),
+                damage.firstFrom(Math.min(now.store.snapshotIndex(), now.store.applied()) + 1) == Long.MAX_VALUE,
+                now.hasAskedInVain(),
+                !now.others.leader().isEmpty());
     }
 
     /** Returns the number of damaged places in the log, and of lost index files, that have not been repaired yet. */

@@ -103,7 +103,7 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
             if (promises == null || last == null) {
                 return request;
             }
-            return promises.noteFor(follower, matched, last).addTo(request);
+            return promises.fieldsFor(follower, matched, last).addTo(request);
         } catch (IllegalStateException e) {
             LOG.debug("{}: no note for {}, because a term cannot be read", name, follower, e);
             return request;

@@ -6,6 +6,7 @@ import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.Loop;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.VotingRule;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.util.List;
@@ -56,7 +57,10 @@ final class PeerService implements PeerCall.Handler {
                 case RequestVoteRequestProto vote -> {
                     RequestVoteReplyProto given = roster.equals(Roster.NONE)
                             ? null
-                            : MemberSeam.voteForNewVoter(division(vote.getServerRequest()), vote);
+                            : MemberSeam.grantVoteIf(
+                                    division(vote.getServerRequest()),
+                                    vote,
+                                    facts -> VotingRule.grantVote(facts).effect() == VotingRule.Effect.GRANT_VOTE);
                     yield CompletableFuture.completedFuture(given == null ? server.requestVote(vote) : given);
                 }
                 case InstallSnapshotRequestProto part ->
@@ -106,7 +110,7 @@ final class PeerService implements PeerCall.Handler {
             } finally {
                 if (!roster.equals(Roster.NONE)) {
                     MemberSeam.keepConfigurations(division, whole.getEntriesList(), configuration);
-                    roster.changed();
+                    roster.configurationChanged();
                 }
             }
         }

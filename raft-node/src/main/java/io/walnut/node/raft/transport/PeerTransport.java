@@ -117,7 +117,7 @@ final class PeerTransport implements RaftServerRpc {
             RaftPeerId to, Lane lane, MessageLite request, List<Entry> entries, Class<R> type) {
         return links.computeIfAbsent(new Route(to, lane), this::newLink)
                 .call(
-                        setup.roster().marked(request),
+                        setup.roster().withSenderFields(request),
                         entries,
                         type,
                         patience(request).plusMillis(Entry.size(entries) / BYTES_PER_MILLI));
@@ -168,8 +168,8 @@ final class PeerTransport implements RaftServerRpc {
     @Override
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
         setup.roster().requireCandidacy();
-        return setup.votes()
-                .apply(await(request.getServerRequest(), Lane.CONTROL, request, RequestVoteReplyProto.class));
+        return setup.roster()
+                .forCounting(await(request.getServerRequest(), Lane.CONTROL, request, RequestVoteReplyProto.class));
     }
 
     @Override

@@ -3,30 +3,36 @@ package io.walnut.node.raft.transport;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 
-/** What the transport needs to know about the members, which change. Thread-safe. */
+/** Connects the transport with the membership: addresses, and the checks on elections. Thread-safe. */
 public interface Roster {
     /** Leaves everything to Ratis. */
     Roster NONE = new Roster() {};
 
-    /** Returns the peer address of a node; empty for the one that Ratis named first. */
+    /** Returns the peer address of a node; if it is empty, the transport uses the first address that Ratis gave it. */
     default Optional<String> address(String id) {
         return Optional.empty();
     }
 
-    /** Returns a request as it is to be sent. Must not block. */
-    default MessageLite marked(MessageLite request) {
+    /** Adds what a leader or a candidate says about its group. Must not block. */
+    default MessageLite withSenderFields(MessageLite request) {
         return request;
     }
 
     /** Throws if this member must not ask for votes. May block. */
     default void requireCandidacy() throws IOException {}
 
+    /** Returns another member's vote in the form in which Ratis is to count it. */
+    default RequestVoteReplyProto forCounting(RequestVoteReplyProto vote) {
+        return vote;
+    }
+
     /** Called without a lock after entries that may have changed the configuration. */
-    default void changed() throws IOException {}
+    default void configurationChanged() throws IOException {}
 
     /** Closes the connections to a node that has left or moved. */
     static void disconnect(RaftServer.Division self, String id) {

@@ -5,9 +5,7 @@ import io.walnut.node.security.AccessControl;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.UnaryOperator;
 import org.apache.ratis.conf.Parameters;
-import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
@@ -26,24 +24,14 @@ public final class WalnutRpc implements RpcType {
      *
      * @param address where the peer port listens
      * @param interceptors for the requests of other members, outermost first
-     * @param votes applied to each vote that this member receives
      * @param snapshotBytesPerSecond the limit for sending snapshots, to all followers together; 0 for no limit
      */
     public record Setup(
             InetSocketAddress address,
             AccessControl guard,
             List<PeerCall.Interceptor> interceptors,
-            UnaryOperator<RequestVoteReplyProto> votes,
             Roster roster,
             long snapshotBytesPerSecond) {
-        public Setup(
-                InetSocketAddress address,
-                AccessControl guard,
-                List<PeerCall.Interceptor> interceptors,
-                UnaryOperator<RequestVoteReplyProto> votes) {
-            this(address, guard, interceptors, votes, Roster.NONE, 0);
-        }
-
         /** Returns the parameters for Ratis's server. */
         public Parameters parameters() {
             Parameters parameters = new Parameters();

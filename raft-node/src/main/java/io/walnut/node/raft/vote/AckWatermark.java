@@ -1,6 +1,7 @@
 package io.walnut.node.raft.vote;
 
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
+import io.walnut.node.raft.vote.VotingRule.WatermarkState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -35,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * @param others for each other member, by peer id, the last committed entry that it acknowledged to this one as leader
  */
 public record AckWatermark(TermIndex end, boolean voteless, Map<String, TermIndex> others) {
-    /** The promise of a new member, and of one whose directory comes from a version that did not write this file. */
+    /** The watermark of a new member, and of one whose directory comes from a version that did not write this file. */
     static final AckWatermark NONE = new AckWatermark(TermIndex.INITIAL_VALUE, false, Map.of());
 
     private static final Logger LOG = LoggerFactory.getLogger(LostEntryDetector.class);
@@ -53,42 +54,51 @@ public record AckWatermark(TermIndex end, boolean voteless, Map<String, TermInde
 
     /** Compares the file with the log, and logs a loss. */
     static AckWatermark check(Path file, LostEntryDetector.Log log, boolean alone) throws IOException {
-        Optional<AckWatermark> found = read(file);
-        AckWatermark verdict = decide(file, found, log, alone);
-        if (found.filter(AckWatermark::voteless).isPresent()) {
+        Optional<AckWatermark> stored = read(file);
+        AckWatermark verdict = decide(file, stored, log, alone);
+        if (stored.filter(AckWatermark::voteless).isPresent()) {
             LOG.warn("{}: this node does not vote until it has caught up with a leader", file);
         } else if (verdict.voteless) {
             LOG.error(
                     "{}: this node has lost entries that it had acknowledged ({}); it does not vote until it has caught up"
                             + " with a leader",
                     file,
-                    found.map(promised -> "the log does not reach " + promised.end)
+                    stored.map(watermark -> "the log does not reach " + watermark.end)
                             .orElse("the file is damaged"));
         }
         return verdict;
     }
 
     /**
-     * Decides as in the table of {@link LostEntryDetector}.
+     * Returns the watermark to continue with, as {@link VotingRule#checkWatermark} decides.
      *
-     * @param found the content of the file, or empty if the file is damaged
+     * @param stored the content of the file, or empty if the file is damaged
      */
-    static AckWatermark decide(Path file, Optional<AckWatermark> found, LostEntryDetector.Log log, boolean alone)
+    static AckWatermark decide(Path file, Optional<AckWatermark> stored, LostEntryDetector.Log log, boolean alone)
             throws StartRefusedException {
-        if (found.isPresent() && !found.get().voteless && log.holds(found.get().end)) {
-            return found.get();
-        }
-        if (!alone) {
-            return found.orElse(NONE).withVoteless(true);
-        }
-        throw found.isEmpty()
-                ? new StartRefusedException(
-                        Reason.PROMISE_DAMAGED, file, "the file is damaged: its checksum or its format is wrong")
-                : new StartRefusedException(
+        AckWatermark watermark = stored.orElse(NONE);
+        VotingRule rule =
+                VotingRule.checkWatermark(stored.isEmpty() ? WatermarkState.DAMAGED : watermark.stateIn(log), alone);
+        return switch (rule) {
+            case WATERMARK_REACHED -> watermark;
+            case WATERMARK_MISSED -> watermark.withVoteless(true);
+            case WATERMARK_DAMAGED_ALONE ->
+                throw new StartRefusedException(
+                        Reason.WATERMARK_DAMAGED, file, "the file is damaged: its checksum or its format is wrong");
+            case WATERMARK_MISSED_ALONE ->
+                throw new StartRefusedException(
                         Reason.RECORDS_LOST,
                         file,
-                        "this node had acknowledged entries up to " + found.get().end
-                                + ", but its log ends before that");
+                        "this node had acknowledged entries up to " + watermark.end + ", but its log ends before that");
+            default -> throw new IllegalStateException(rule + " answers another question");
+        };
+    }
+
+    private WatermarkState stateIn(LostEntryDetector.Log log) {
+        if (voteless) {
+            return WatermarkState.FORFEITED;
+        }
+        return log.holds(end) ? WatermarkState.REACHED : WatermarkState.NOT_REACHED;
     }
 
     AckWatermark withEnd(TermIndex newEnd) {
@@ -117,7 +127,7 @@ public record AckWatermark(TermIndex end, boolean voteless, Map<String, TermInde
         return bytes.flip();
     }
 
-    /** Returns nothing if the bytes are damaged or not a promise. */
+    /** Returns nothing if the bytes are damaged or not a watermark. */
     public static Optional<AckWatermark> decode(ByteBuffer file) {
         ByteBuffer bytes = file.slice().order(ByteOrder.LITTLE_ENDIAN);
         if (bytes.remaining() < HEAD_BYTES || bytes.getInt() != crc(bytes.duplicate()) || bytes.getInt() != MAGIC) {

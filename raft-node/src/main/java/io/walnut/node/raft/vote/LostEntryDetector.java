@@ -1,5 +1,8 @@
 package io.walnut.node.raft.vote;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.vote.VotingRule.Effect;
+import io.walnut.node.raft.vote.VotingRule.Forfeiture;
 import io.walnut.node.task.PeriodicTask;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -13,8 +16,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,28 +24,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects that this member has lost entries that it had acknowledged, for example because a disk dropped its cache or a volume
- * was set back to an older snapshot. The file {@code promised} ({@link AckWatermark}) says how far the log must reach. At start:
+ * was restored from an older snapshot. It maintains the {@link AckWatermark}, which says how far the log must reach and whether the
+ * member has forfeited its vote. {@link VotingRule} decides when the member loses its vote and when it gets it back. See ADR 22.
  *
- * <pre>
- *   promised   log            members   verdict
- *   ---------  -------------  --------  ------------------------------------------
- *   missing    any            any       may vote: nothing was promised
- *   valid      reaches it     any       may vote
- *   valid      ends before    several   no vote until the member has caught up
- *   voteless   any            several   no vote: it had not caught up before it stopped
- *   damaged    any            several   no vote: it is unknown what was promised
- *   any of the last three     one       refused: RECORDS_LOST or PROMISE_DAMAGED
- * </pre>
- *
- * <p>With its vote, a member asserts that it knows of no newer entry. One that has lost entries cannot assert this. It follows a
- * leader, stores entries and acknowledges them, but neither votes nor stands for election. It has caught up when its log durably
- * holds what was, since this member started, the last entry in a leader's log, of that leader's own term. The
- * members that elected this leader had every acknowledged entry, and the leader itself has everything that it ever sent to this
- * member. See ADR 22.
- *
- * <p>A leader also records in the file what each follower has acknowledged, and tells the follower ({@link LeaderFields}). If a
- * follower's whole directory was set back, including the file, the follower learns of its loss from this, and does not vote until
- * it has caught up.
+ * <p>A leader also records in the file what each follower has acknowledged, and tells the follower ({@link LeaderFields}). This is how
+ * a follower learns of its loss if its whole directory was restored, including the file.
  *
  * <p>A separate thread writes the file about a second behind the log, so appends do not wait for it. The file names only
  * committed entries. These are never truncated, so the file is never ahead of an intact log.
@@ -72,14 +57,7 @@ public final class LostEntryDetector {
         long term();
     }
 
-    /** Controls whether the member may stand for election. */
-    @FunctionalInterface
-    public interface Elections {
-        /** Forbidding also ends a candidacy that has begun. */
-        void allow(boolean allowed) throws IOException;
-    }
-
-    private record Member(Log log, Elections elections) {}
+    private record Opened(Log log, Eligibility eligibility) {}
 
     private final Path file;
 
@@ -87,18 +65,18 @@ public final class LostEntryDetector {
     private final Map<String, TermIndex> acknowledged = new ConcurrentHashMap<>();
 
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("promises").factory());
+            Thread.ofPlatform().daemon().name("ack-watermark").factory());
 
     /**
      * Invariant: what the file durably holds, or {@link AckWatermark#NONE} while there is no file. The exception is a loss of entries
-     * that could not be written yet ({@link #unwritten}): it counts all the same. Changed with the lock held.
+     * that could not be written yet ({@link #unwritten}): it takes effect anyway. Changed with the lock held.
      */
-    private volatile AckWatermark promise = AckWatermark.NONE;
+    private volatile AckWatermark watermark = AckWatermark.NONE;
 
     private boolean unwritten;
     private final AtomicBoolean due = new AtomicBoolean();
 
-    private volatile @Nullable Member member;
+    private volatile @Nullable Opened opened;
 
     /** The entry that a member without a vote must reach: a leader's last one, of that leader's own term. Null until known. */
     private volatile @Nullable TermIndex target;
@@ -111,27 +89,24 @@ public final class LostEntryDetector {
 
     private boolean failing;
 
-    private final Candidacy candidacy = new Candidacy();
-
     public LostEntryDetector(Path groupDirectory) {
         this.file = groupDirectory.resolve(FILE_NAME);
-        candidacy.require(() -> !isVoteless());
     }
 
     /**
-     * Compares the log with the promise, as in the table above, and starts the thread that writes the file. To be called when
-     * the log is open, before the member takes part in the group.
+     * Compares the log with the watermark, and starts the thread that writes the file and enforces the member's eligibility. Call it
+     * when the log is open, before the member takes part in the group.
      *
      * @param alone whether the group has no other member that could send lost entries again
-     * @throws StartRefusedException as in the table above; nothing has been written then
+     * @throws StartRefusedException as {@link VotingRule#checkWatermark} decides; nothing has been written then
      */
-    public synchronized void open(Log log, boolean alone, Elections elections) throws IOException {
-        promise = AckWatermark.check(file, log, alone);
+    public synchronized void open(Log log, boolean alone, Eligibility eligibility) throws IOException {
+        watermark = AckWatermark.check(file, log, alone);
         if (isVoteless()) {
-            store(promise);
+            store(watermark);
         }
-        candidacy.enforce(elections);
-        member = new Member(log, elections);
+        eligibility.enforce();
+        opened = new Opened(log, eligibility);
         Duration interval = Duration.ofMillis(INTERVAL_MS);
         new PeriodicTask("record the acknowledged entries", this::check).schedule(timer, interval, interval);
     }
@@ -157,49 +132,31 @@ public final class LostEntryDetector {
     /** Durably takes the vote from this running member, until it has caught up anew. Needs no lock of Ratis or the log. */
     public synchronized void forfeitVote() throws IOException {
         target = null;
-        if (member != null && (unwritten || !isVoteless())) {
-            store(promise.withVoteless(true));
+        if (opened != null && (unwritten || !isVoteless())) {
+            store(watermark.withVoteless(true));
         }
     }
 
-    /** Withholds the vote and the candidacy while there is a reason. Nothing is stored. The supplier must not block. */
-    public void abstainWhile(Supplier<Optional<String>> reason) {
-        candidacy.abstainWhile(reason);
+    boolean isOpen() {
+        return opened != null;
     }
 
-    /** Withholds only the candidacy while the condition is false. It must not block. */
-    public void standOnlyIf(BooleanSupplier condition) {
-        candidacy.require(condition);
-    }
-
-    public boolean mayStand() {
-        return candidacy.isPossible();
-    }
-
-    /** Allows or forbids the candidacy now instead of within a second. The caller must not hold Ratis's lock. */
-    public void reconsider() throws IOException {
-        Member now = member;
-        if (now != null && candidacy.hasChanged()) {
-            candidacy.enforce(now.elections);
-        }
-    }
-
-    /** Whether this member has lost entries and therefore must not vote. */
+    /** Whether this member has forfeited its vote and has not caught up since. */
     boolean isVoteless() {
-        return promise.voteless();
+        return watermark.voteless();
     }
 
-    /** Says why this member does not vote, or which acknowledged entries its leader has lost. Empty if all is well. */
-    public Optional<String> problem() {
-        return whyNoVote().or(() -> Optional.ofNullable(contradiction));
+    Forfeiture forfeiture() {
+        AckWatermark now = watermark;
+        if (!now.voteless()) {
+            return Forfeiture.NONE;
+        }
+        return now.end().getIndex() < 0 ? Forfeiture.ENTRIES_UNKNOWN : Forfeiture.ENTRIES_LOST;
     }
 
-    Optional<String> whyNoVote() {
-        AckWatermark now = promise;
-        return now.voteless()
-                ? Optional.of("this node " + (now.end().getIndex() < 0 ? "may lack" : "has lost")
-                        + " acknowledged entries; it does not vote until it has caught up with a leader")
-                : candidacy.abstention();
+    /** Describes the committed entries that the leader has tried to replace. */
+    Optional<String> contradiction() {
+        return Optional.ofNullable(contradiction);
     }
 
     /**
@@ -207,7 +164,7 @@ public final class LostEntryDetector {
      * know yet what was committed. A leader elected by members that had lost entries would then have them deleted here, too.
      */
     public boolean forbidsReplacing(long index) {
-        TermIndex end = promise.end();
+        TermIndex end = watermark.end();
         if (isVoteless() || index > end.getIndex()) {
             return false;
         }
@@ -227,40 +184,47 @@ public final class LostEntryDetector {
     /** Returns the last committed entry that the other member is known to have acknowledged, or null if this log has none. */
     @Nullable
     TermIndex rememberedOf(String peer) {
-        Member now = member;
-        TermIndex entry = promise.others().get(peer);
+        Opened now = opened;
+        TermIndex entry = watermark.others().get(peer);
         return now != null && entry != null && now.log.holds(entry) ? entry : null;
     }
 
     /**
-     * Returns the note that this leader adds to a request for a follower.
+     * Returns the fields that this leader adds to a request for a follower.
      *
      * @param matched the last entry that the follower has acknowledged, or null if its term is unknown
      * @param last the last entry of this log
      */
-    public LeaderFields noteFor(String peer, @Nullable TermIndex matched, TermIndex last) {
+    public LeaderFields fieldsFor(String peer, @Nullable TermIndex matched, TermIndex last) {
         if (matched != null) {
             acknowledged(peer, matched);
         }
         return new LeaderFields(last, rememberedOf(peer));
     }
 
-    /** Whether {@link #heard} needs the note of a request from the leader of that term. */
-    boolean listensTo(long leaderTerm) {
-        return isVoteless() || leaderTerm > comparedTerm;
+    /** Returns an interceptor that reads the {@link LeaderFields} in a leader's requests. */
+    public PeerCall.Interceptor receiver() {
+        return (call, next) -> {
+            if (call.request() instanceof AppendEntriesRequestProto request
+                    && (isVoteless() || request.getLeaderTerm() > comparedTerm)) {
+                LeaderFields.of(request).ifPresent(fields -> received(request.getLeaderTerm(), fields));
+            }
+            return next.handle(call);
+        };
     }
 
-    /** Processes the note that came with a leader's request. */
-    void heard(long leaderTerm, LeaderFields note) {
-        compare(leaderTerm, note.remembered());
-        TermIndex last = note.lastEntry();
-        Member now = member;
+    /** Processes the fields that came with a leader's request. */
+    void received(long leaderTerm, LeaderFields fields) {
+        compare(leaderTerm, fields.remembered());
+        TermIndex last = fields.lastEntry();
+        Opened now = opened;
         TermIndex old = target;
-        // A leader that has been deposed may lack what this member acknowledged to its successor.
+        // The target stays the same within a term, because the leader's log may grow as fast as this one.
         if (isVoteless()
                 && now != null
-                && last.getTerm() == leaderTerm
-                && leaderTerm >= now.log.term()
+                && VotingRule.regainVote(now.log.term(), leaderTerm, last.getTerm())
+                                .effect()
+                        == Effect.REGAIN_VOTE
                 && (old == null || old.getTerm() < leaderTerm)) {
             target = last;
         }
@@ -271,47 +235,49 @@ public final class LostEntryDetector {
 
     /**
      * Compares the log with what a new leader remembers this member to have acknowledged. This finds entries that were lost
-     * together with the file, when the whole directory was set back.
+     * together with the file, when the whole directory was restored.
      */
     private void compare(long leaderTerm, @Nullable TermIndex remembered) {
-        Member now = member;
+        Opened now = opened;
         if (now == null || leaderTerm <= comparedTerm) {
             return;
         }
         comparedTerm = leaderTerm;
-        if (remembered != null && !isVoteless() && !now.log.holds(remembered)) {
+        if (remembered != null
+                && !isVoteless()
+                && VotingRule.checkLeaderRecord(now.log.holds(remembered)).effect() == Effect.FORFEIT_VOTE) {
             LOG.error(
                     "{}: this node has lost entries that it had acknowledged (its leader remembers {}); it does not vote"
                             + " until it has caught up",
                     file,
                     remembered);
-            loseVote(remembered);
+            loseVote(remembered, now.eligibility);
         }
     }
 
-    private void loseVote(TermIndex end) {
+    private void loseVote(TermIndex end, Eligibility eligibility) {
         try {
             synchronized (this) {
-                promise = promise.withEnd(end).withVoteless(true); // counts even if the file cannot be written
+                watermark = watermark.withEnd(end).withVoteless(true); // counts even if the file cannot be written
                 unwritten = true;
             }
-            reconsider();
+            eligibility.reconsider();
             forfeitVote();
         } catch (IOException e) {
             LOG.warn("{}: cannot write the file; retrying every second", file, e);
         }
     }
 
-    /** Runs once a second, which also retries what failed. */
+    /** Runs once a second, and so also retries a write that has failed. */
     void check() {
         due.set(false);
-        Member now = member;
+        Opened now = opened;
         try {
             if (now != null) {
-                candidacy.enforce(now.elections);
+                now.eligibility.enforce();
+                update();
+                now.eligibility.reconsider();
             }
-            update();
-            reconsider();
             failing = false;
         } catch (IOException | RuntimeException e) {
             if (!failing) {
@@ -322,42 +288,42 @@ public final class LostEntryDetector {
     }
 
     private synchronized void update() throws IOException {
-        Member now = member;
+        Opened now = opened;
         if (now == null) {
             return;
         }
-        if (!promise.voteless()) {
+        if (!watermark.voteless()) {
             advance(now.log);
             return;
         }
         TermIndex reached = target;
         if (reached == null || !now.log.holds(reached)) {
             if (unwritten) {
-                store(promise);
+                store(watermark);
             }
             return;
         }
-        if (!now.log.holds(promise.end())) {
+        if (!now.log.holds(watermark.end())) {
             LOG.error(
                     "{}: this node had acknowledged entries up to {}; the leader does not have them, so they are lost",
                     file,
-                    promise.end());
+                    watermark.end());
         }
         TermIndex end = now.log.committed();
-        store(promise.withVoteless(false).withEnd(end == null ? TermIndex.INITIAL_VALUE : end));
+        store(watermark.withVoteless(false).withEnd(end == null ? TermIndex.INITIAL_VALUE : end));
         target = null;
         LOG.info("{}: caught up with the leader of term {}; this node may vote", file, reached.getTerm());
     }
 
     private void advance(Log log) throws IOException {
         TermIndex end = log.committed();
-        if (end != null && end.getIndex() > promise.end().getIndex()) {
+        if (end != null && end.getIndex() > watermark.end().getIndex()) {
             store(new AckWatermark(end, false, others(log, end.getIndex())));
         }
     }
 
     private Map<String, TermIndex> others(Log log, long committed) {
-        Map<String, TermIndex> others = new HashMap<>(promise.others());
+        Map<String, TermIndex> others = new HashMap<>(watermark.others());
         acknowledged.forEach((peer, last) -> {
             // If the log still holds the last acknowledged entry, none before it has been replaced since.
             TermIndex entry = log.holds(last) ? log.entry(Math.min(last.getIndex(), committed)) : null;
@@ -370,9 +336,9 @@ public final class LostEntryDetector {
 
     private void store(AckWatermark next) throws IOException {
         DurableFiles.replace(file, next.encode());
-        promise = next;
+        watermark = next;
         unwritten = false;
-        contradiction = null; // commits continue, so the leader has what was promised
+        contradiction = null; // commits continue, so the leader has everything up to the watermark
     }
 
     /**
@@ -389,6 +355,6 @@ public final class LostEntryDetector {
         } catch (IOException | RuntimeException e) {
             LOG.warn("{}: cannot write the file", file, e);
         }
-        member = null; // a check that is still scheduled must not write
+        opened = null; // a check that is still scheduled must not write
     }
 }

@@ -31,7 +31,7 @@ public final class StartRefusedException extends IOException {
         /** The log lacks entries that this member, the only one of its group, had acknowledged. */
         RECORDS_LOST,
         /** The record of what this member, the only one of its group, had acknowledged is damaged. */
-        PROMISE_DAMAGED
+        WATERMARK_DAMAGED
     }
 
     private final Reason reason;
@@ -59,7 +59,7 @@ public final class StartRefusedException extends IOException {
                 "if the other members have the right records, move this data directory aside and start the node with an empty one"
                         + " and all members in cluster.peers. If this node has them, keep the directory and correct cluster.peers; see docs/operate/members.md, \"Foreign directories\"";
             case NEWER_FORMAT -> "run the newer version of Walnut that wrote this file; it is not damaged";
-            case RECORDS_LOST, PROMISE_DAMAGED ->
+            case RECORDS_LOST, WATERMARK_DAMAGED ->
                 "restore the newest copy of the data directory; or, to continue with the records that are left, delete this file"
                         + " and start the node again";
             case VOTE_TWIN_MISSING, VOTE_TWIN_CORRUPT, VOTE_MISMATCH, VOTE_LOST, SNAPSHOT_MISSING ->

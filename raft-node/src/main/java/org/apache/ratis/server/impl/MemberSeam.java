@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -149,23 +150,38 @@ public final class MemberSeam {
     }
 
     /**
-     * Votes for a candidate with a newer log, whose promotion this member has missed. Ratis refuses such candidates, which can
-     * leave a running majority without a leader.
+     * How a request for a vote compares with the state of this member.
      *
-     * @return null if Ratis is to answer
+     * @param knownVoter whether the candidate is a voter in this member's latest configuration
+     * @param newerTerm whether the candidate's term is higher than this member's
+     * @param newerLog whether the candidate's log is strictly more up to date than this member's
      */
-    public static @Nullable RequestVoteReplyProto voteForNewVoter(
-            RaftServer.Division division, RequestVoteRequestProto request) throws IOException {
+    public record VoteRequestFacts(
+            boolean knownVoter, boolean hasLeader, boolean preVote, boolean newerTerm, boolean newerLog) {}
+
+    /**
+     * Grants a vote without Ratis's own checks. The division's lock is held from before the condition is tested until the vote is
+     * stored. A pre-vote changes nothing.
+     *
+     * @param condition must accept a real vote only in a newer term, in which this member cannot have voted yet
+     * @return null if the condition is false or the member is not running, so that Ratis must answer
+     */
+    public static @Nullable RequestVoteReplyProto grantVoteIf(
+            RaftServer.Division division, RequestVoteRequestProto request, Predicate<VoteRequestFacts> condition)
+            throws IOException {
         RaftServerImpl server = (RaftServerImpl) division;
         RaftPeerId candidate = RaftPeerId.valueOf(request.getServerRequest().getRequestorId());
         synchronized (server) {
             ServerState state = server.getState();
             if (!server.isRunning()
-                    || server.getRaftConf().containsInConf(candidate)
-                    || state.getLeaderId() != null
-                    || (!request.getPreVote() && request.getCandidateTerm() <= state.getCurrentTerm())
-                    || ServerState.compareLog(state.getLastEntry(), TermIndex.valueOf(request.getCandidateLastEntry()))
-                            >= 0) {
+                    || !condition.test(new VoteRequestFacts(
+                            server.getRaftConf().containsInConf(candidate),
+                            state.getLeaderId() != null,
+                            request.getPreVote(),
+                            request.getCandidateTerm() > state.getCurrentTerm(),
+                            ServerState.compareLog(
+                                            state.getLastEntry(), TermIndex.valueOf(request.getCandidateLastEntry()))
+                                    < 0))) {
                 return null;
             }
             if (!request.getPreVote()) {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
+import io.walnut.node.raft.vote.VotingRule.DamageFacts;
+import io.walnut.node.raft.vote.VotingRule.MembershipFacts;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -12,7 +14,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
@@ -23,13 +24,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class LostEntryDetectorTest {
-    private static final AckWatermark PROMISED = new AckWatermark(TermIndex.valueOf(3, 100), false, Map.of());
+    private static final AckWatermark WATERMARK = new AckWatermark(TermIndex.valueOf(3, 100), false, Map.of());
 
     @TempDir
     Path directory;
 
     private final FakeLog log = new FakeLog();
     private volatile boolean mayStand = true;
+    private volatile DamageFacts damage = DamageFacts.NONE;
     private @Nullable LostEntryDetector open;
 
     @AfterEach
@@ -75,7 +77,7 @@ class LostEntryDetectorTest {
     /** One row of the table: what was found, and the verdict: a vote, none, or a refusal. */
     record Row(
             String name,
-            Optional<AckWatermark> promised,
+            Optional<AckWatermark> stored,
             long logEnd,
             boolean alone,
             boolean voteless,
@@ -87,19 +89,19 @@ class LostEntryDetectorTest {
     }
 
     static Stream<Row> rows() {
-        Optional<AckWatermark> promised = Optional.of(PROMISED);
-        Optional<AckWatermark> voteless = Optional.of(PROMISED.withVoteless(true));
+        Optional<AckWatermark> stored = Optional.of(WATERMARK);
+        Optional<AckWatermark> voteless = Optional.of(WATERMARK.withVoteless(true));
         return Stream.of(
-                new Row("nothing promised", Optional.of(AckWatermark.NONE), 50, false, false, null),
-                new Row("nothing promised, alone", Optional.of(AckWatermark.NONE), -1, true, false, null),
-                new Row("the log reaches the promise", promised, 100, false, false, null),
-                new Row("the log reaches the promise, alone", promised, 120, true, false, null),
-                new Row("the log ends before it", promised, 99, false, true, null),
-                new Row("the log ends before it, alone", promised, 99, true, false, Reason.RECORDS_LOST),
-                new Row("an empty log", promised, -1, false, true, null),
+                new Row("no file", Optional.of(AckWatermark.NONE), 50, false, false, null),
+                new Row("no file, alone", Optional.of(AckWatermark.NONE), -1, true, false, null),
+                new Row("the log reaches the watermark", stored, 100, false, false, null),
+                new Row("the log reaches the watermark, alone", stored, 120, true, false, null),
+                new Row("the log ends before it", stored, 99, false, true, null),
+                new Row("the log ends before it, alone", stored, 99, true, false, Reason.RECORDS_LOST),
+                new Row("an empty log", stored, -1, false, true, null),
                 new Row("stopped while it caught up", voteless, 120, false, true, null),
                 new Row("a damaged file", Optional.empty(), 120, false, true, null),
-                new Row("a damaged file, alone", Optional.empty(), 120, true, false, Reason.PROMISE_DAMAGED));
+                new Row("a damaged file, alone", Optional.empty(), 120, true, false, Reason.WATERMARK_DAMAGED));
     }
 
     @ParameterizedTest
@@ -107,11 +109,11 @@ class LostEntryDetectorTest {
     void everyRowOfTheTable(Row row) throws IOException {
         log.endingAt(row.logEnd());
         if (row.refusal() == null) {
-            assertThat(AckWatermark.decide(directory, row.promised(), log, row.alone())
+            assertThat(AckWatermark.decide(directory, row.stored(), log, row.alone())
                             .voteless())
                     .isEqualTo(row.voteless());
         } else {
-            assertThatThrownBy(() -> AckWatermark.decide(directory, row.promised(), log, row.alone()))
+            assertThatThrownBy(() -> AckWatermark.decide(directory, row.stored(), log, row.alone()))
                     .isInstanceOfSatisfying(
                             StartRefusedException.class,
                             e -> assertThat(e.reason()).isEqualTo(row.refusal()))
@@ -120,9 +122,9 @@ class LostEntryDetectorTest {
     }
 
     @Test
-    void anEntryOfAnotherTermAtThePromisedPlaceIsALoss() throws IOException {
+    void anEntryOfAnotherTermAtTheWatermarkIsALoss() throws IOException {
         log.endingAt(100).term = 2;
-        assertThat(AckWatermark.decide(directory, Optional.of(PROMISED), log, false)
+        assertThat(AckWatermark.decide(directory, Optional.of(WATERMARK), log, false)
                         .voteless())
                 .isTrue();
     }
@@ -132,68 +134,71 @@ class LostEntryDetectorTest {
         log.endingAt(100);
         log.last = 150;
         start().close(true);
-        assertThat(written()).hasValue(PROMISED);
+        assertThat(written()).hasValue(WATERMARK);
         log.last = 100; // a new leader had the rest truncated
         assertThat(start().isVoteless()).isFalse();
     }
 
     @Test
     void theVoteComesBackWithTheLastEntryOfALeadersLog() throws IOException {
-        write(PROMISED);
+        write(WATERMARK);
         log.endingAt(50);
-        LostEntryDetector keeper = start();
-        assertThat(keeper.isVoteless()).isTrue();
-        assertThat(keeper.problem()).isPresent();
+        LostEntryDetector detector = start();
+        assertThat(detector.isVoteless()).isTrue();
+        assertThat(eligibility(detector).problem()).isPresent();
         assertThat(mayStand).isFalse();
         assertThat(written().orElseThrow().voteless()).as("survives a crash").isTrue();
 
         log.term = 4;
-        keeper.heard(4, new LeaderFields(TermIndex.valueOf(4, 200), null));
-        keeper.heard(4, new LeaderFields(TermIndex.valueOf(4, 300), null)); // under load the leader's log grows as fast
+        detector.received(4, new LeaderFields(TermIndex.valueOf(4, 200), null));
+        detector.received(
+                4, new LeaderFields(TermIndex.valueOf(4, 300), null)); // under load the leader's log grows as fast
         log.endingAt(199);
-        keeper.check();
-        assertThat(keeper.isVoteless()).isTrue();
+        detector.check();
+        assertThat(detector.isVoteless()).isTrue();
 
         log.endingAt(200);
-        await("the vote", () -> !keeper.isVoteless());
+        await("the vote", () -> !detector.isVoteless());
         await("the candidacy", () -> mayStand);
-        assertThat(keeper.problem()).isEmpty();
+        assertThat(eligibility(detector).problem()).isEmpty();
         assertThat(written()).hasValue(new AckWatermark(TermIndex.valueOf(4, 200), false, Map.of()));
     }
 
     @Test
     void aLeaderThatWasDeposedOrHasNoEntryOfItsOwnGivesNoVoteBack() throws IOException {
-        write(PROMISED);
+        write(WATERMARK);
         log.endingAt(50);
-        LostEntryDetector keeper = start();
-        keeper.heard(2, new LeaderFields(TermIndex.valueOf(2, 40), null));
-        keeper.heard(4, new LeaderFields(TermIndex.valueOf(3, 40), null));
-        keeper.check();
-        assertThat(keeper.isVoteless()).isTrue();
+        LostEntryDetector detector = start();
+        detector.received(2, new LeaderFields(TermIndex.valueOf(2, 40), null));
+        detector.received(4, new LeaderFields(TermIndex.valueOf(3, 40), null));
+        detector.check();
+        assertThat(detector.isVoteless()).isTrue();
     }
 
     @Test
     void aLeaderMayNotReplaceWhatWasCommitted() throws IOException {
-        write(PROMISED);
-        LostEntryDetector keeper = start(log.endingAt(120));
-        assertThat(keeper.forbidsReplacing(101)).isFalse();
-        assertThat(keeper.problem()).isEmpty();
-        assertThat(keeper.forbidsReplacing(100)).isTrue();
-        assertThat(keeper.problem()).isPresent();
+        write(WATERMARK);
+        LostEntryDetector detector = start(log.endingAt(120));
+        assertThat(detector.forbidsReplacing(101)).isFalse();
+        assertThat(eligibility(detector).problem()).isEmpty();
+        assertThat(detector.forbidsReplacing(100)).isTrue();
+        assertThat(eligibility(detector).problem()).isPresent();
 
         log.endingAt(130);
-        keeper.check();
-        assertThat(keeper.problem()).as("another leader has everything").isEmpty();
+        detector.check();
+        assertThat(eligibility(detector).problem())
+                .as("another leader has everything")
+                .isEmpty();
     }
 
     @Test
     void aLeaderRemembersWhatOthersHaveAcknowledged() throws IOException {
         log.endingAt(100).last = 150;
-        LostEntryDetector keeper = start();
-        keeper.acknowledged("n2", TermIndex.valueOf(3, 60));
-        keeper.acknowledged("n3", TermIndex.valueOf(3, 120));
-        keeper.acknowledged("n4", TermIndex.valueOf(2, 80)); // in a log that has been replaced
-        keeper.close(true);
+        LostEntryDetector detector = start();
+        detector.acknowledged("n2", TermIndex.valueOf(3, 60));
+        detector.acknowledged("n3", TermIndex.valueOf(3, 120));
+        detector.acknowledged("n4", TermIndex.valueOf(2, 80)); // in a log that has been replaced
+        detector.close(true);
 
         LostEntryDetector later = start();
         assertThat(later.rememberedOf("n2")).isEqualTo(TermIndex.valueOf(3, 60));
@@ -204,40 +209,40 @@ class LostEntryDetectorTest {
     }
 
     @Test
-    void aMemberThatWasSetBackWithItsFileLearnsItFromALeader() throws IOException {
-        write(PROMISED);
+    void aMemberThatWasRestoredWithItsFileLearnsItFromALeader() throws IOException {
+        write(WATERMARK);
         log.endingAt(120);
-        LostEntryDetector keeper = start();
-        keeper.heard(3, new LeaderFields(TermIndex.valueOf(3, 300), TermIndex.valueOf(3, 120)));
-        assertThat(keeper.isVoteless()).isFalse();
-        keeper.heard(4, new LeaderFields(TermIndex.valueOf(3, 300), TermIndex.valueOf(3, 121)));
-        assertThat(keeper.isVoteless()).isTrue();
+        LostEntryDetector detector = start();
+        detector.received(3, new LeaderFields(TermIndex.valueOf(3, 300), TermIndex.valueOf(3, 120)));
+        assertThat(detector.isVoteless()).isFalse();
+        detector.received(4, new LeaderFields(TermIndex.valueOf(3, 300), TermIndex.valueOf(3, 121)));
+        assertThat(detector.isVoteless()).isTrue();
         assertThat(mayStand).isFalse();
         assertThat(written().orElseThrow().voteless()).as("survives a crash").isTrue();
     }
 
     @Test
     void aLossThatCannotBeWrittenIsWrittenLater() throws IOException {
-        write(PROMISED);
+        write(WATERMARK);
         log.endingAt(120);
-        LostEntryDetector keeper = start();
+        LostEntryDetector detector = start();
         Path obstacle = Files.createDirectory(directory.resolve(LostEntryDetector.FILE_NAME + ".new"));
-        keeper.heard(4, new LeaderFields(TermIndex.valueOf(3, 300), TermIndex.valueOf(3, 121)));
-        assertThat(keeper.isVoteless()).isTrue();
+        detector.received(4, new LeaderFields(TermIndex.valueOf(3, 300), TermIndex.valueOf(3, 121)));
+        assertThat(detector.isVoteless()).isTrue();
         assertThat(mayStand).isFalse();
         assertThat(written().orElseThrow().voteless()).as("the disk refuses").isFalse();
 
         Files.delete(obstacle);
-        keeper.check();
+        detector.check();
         assertThat(written().orElseThrow().voteless()).isTrue();
     }
 
     @Test
     void everyFlippedBitAndEveryCutIsNoticed() {
-        AckWatermark promise = new AckWatermark(
+        AckWatermark watermark = new AckWatermark(
                 TermIndex.valueOf(3, 100), true, Map.of("n2", TermIndex.valueOf(3, 99), "n3", TermIndex.valueOf(2, 7)));
-        byte[] good = promise.encode().array();
-        assertThat(AckWatermark.decode(ByteBuffer.wrap(good))).hasValue(promise);
+        byte[] good = watermark.encode().array();
+        assertThat(AckWatermark.decode(ByteBuffer.wrap(good))).hasValue(watermark);
         for (int bit = 0; bit < good.length * 8; bit++) {
             byte[] bad = good.clone();
             bad[bit / 8] ^= (byte) (1 << (bit % 8));
@@ -251,29 +256,28 @@ class LostEntryDetectorTest {
 
     @Test
     void anAbstentionLastsAsLongAsItsReasonAndIsNotStored() throws IOException {
-        AtomicReference<Optional<String>> reason = new AtomicReference<>(Optional.of("damaged"));
-        LostEntryDetector keeper = start(log.endingAt(100));
-        keeper.abstainWhile(reason::get);
-        assertThat(keeper.whyNoVote()).hasValue("damaged");
-        assertThat(keeper.problem()).hasValue("damaged");
-        keeper.check();
+        LostEntryDetector detector = start(log.endingAt(100));
+        damage = new DamageFacts(true, true, false, false, false, true);
+        assertThat(eligibility(detector).whyNoVote()).hasValue(VotingRule.DAMAGED_LOG.reason());
+        assertThat(eligibility(detector).problem()).hasValue(VotingRule.DAMAGED_LOG.reason());
+        detector.check();
         assertThat(mayStand).isFalse();
-        assertThat(written()).hasValue(PROMISED);
+        assertThat(written()).hasValue(WATERMARK);
 
-        reason.set(Optional.empty());
-        keeper.check();
+        damage = DamageFacts.NONE;
+        detector.check();
         assertThat(mayStand).isTrue();
-        assertThat(keeper.problem()).isEmpty();
+        assertThat(eligibility(detector).problem()).isEmpty();
     }
 
     @Test
     void aForfeitedVoteIsWithheldAlthoughTheLogIsWhole() throws IOException {
-        write(PROMISED);
+        write(WATERMARK);
         LostEntryDetector.forfeitVote(directory);
 
         assertThat(start(log.endingAt(100)).isVoteless()).isTrue();
         assertThat(mayStand).isFalse();
-        assertThat(written()).hasValue(PROMISED.withVoteless(true));
+        assertThat(written()).hasValue(WATERMARK.withVoteless(true));
     }
 
     private LostEntryDetector start() throws IOException {
@@ -282,14 +286,19 @@ class LostEntryDetectorTest {
 
     private LostEntryDetector start(LostEntryDetector.Log of) throws IOException {
         close();
-        LostEntryDetector keeper = new LostEntryDetector(directory);
-        open = keeper;
-        keeper.open(of, false, allowed -> mayStand = allowed);
-        return keeper;
+        LostEntryDetector detector = new LostEntryDetector(directory);
+        open = detector;
+        detector.open(of, false, eligibility(detector));
+        return detector;
     }
 
-    private void write(AckWatermark promise) throws IOException {
-        DurableFiles.replace(directory.resolve(LostEntryDetector.FILE_NAME), promise.encode());
+    private Eligibility eligibility(LostEntryDetector detector) {
+        MembershipFacts voter = new MembershipFacts(true, false, false, false, true, false);
+        return new Eligibility(detector, () -> voter, () -> damage, allowed -> mayStand = allowed);
+    }
+
+    private void write(AckWatermark watermark) throws IOException {
+        DurableFiles.replace(directory.resolve(LostEntryDetector.FILE_NAME), watermark.encode());
     }
 
     private Optional<AckWatermark> written() throws IOException {

@@ -1,5 +1,6 @@
 package org.apache.ratis.server.impl;
 
+import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
@@ -10,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.UnaryOperator;
 import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -87,7 +87,8 @@ public final class SuiteTransport implements ServerFactory {
                 new InetSocketAddress(LOOPBACK, peerPort(GrpcConfigKeys.Server.port(server.getProperties()))),
                 AccessControl.plaintext("suite"),
                 List.of(new SuiteInjections(server)),
-                UnaryOperator.identity());
+                Roster.NONE,
+                0);
         ServerFactory factory = new WalnutRpc().newFactory(setup.parameters());
         ours = factory;
         return new Both(grpc.newRaftServerRpc(server), factory.newRaftServerRpc(server));
