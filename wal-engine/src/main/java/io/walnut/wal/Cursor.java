@@ -2,7 +2,7 @@ package io.walnut.wal;
 
 /**
  * Reads the log in order, across segments, up to what is durable (with {@link Durability.Sync}) or written (otherwise) at each
- * call. Skips LSNs whose records were compacted away. For one thread; appends and other cursors go on meanwhile.
+ * call. Skips LSNs whose records were compacted away. For one thread; appends and other cursors continue meanwhile.
  *
  * <p>Each batch is verified once, when the cursor reaches it. A cursor keeps the file of a sealed segment until it moves on or is
  * closed, even if the segment is trimmed: close it.

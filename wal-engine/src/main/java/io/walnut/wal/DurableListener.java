@@ -1,13 +1,16 @@
 package io.walnut.wal;
 
 /**
- * Is told what has become durable, one call at a time and in order.
+ * Is notified when records become durable, one call at a time and in order.
  *
- * <p>It runs in the thread that synced, which meanwhile does not return to its caller. Changes of the segments by other threads
- * ({@link Wal#truncateAfter} and similar calls) wait until it returns. Be quick, and do not wait for such a thread. The listener
- * may read, append and wait for durability. It may wait for threads that append and wait, except within a change of the segments
- * of its own, and except if batches are also enqueued: the thread that writes those may be the listener's. What became durable while a change waited is reported after it, by the thread that made the change. Exceptions are logged,
- * and the log goes on.
+ * <p>The listener runs in the thread that synced, and delays that thread's return to its caller. Changes of the segments by
+ * other threads ({@link Wal#truncateAfter} and similar calls) wait until the listener returns, so it should be quick and must
+ * not wait for such a thread. Records that become durable while a change waits are reported after the change, by the thread
+ * that made it.
+ *
+ * <p>The listener may read, append and wait for durability. It may also wait for other threads that append and wait, with two
+ * exceptions: while it is itself changing the segments, and if batches are also enqueued, because the listener may be running
+ * in the thread that writes those. If the listener throws, the exception is logged and the log continues.
  */
 public interface DurableListener {
 

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The sealed segments of an open log, for a program that has replicas of its records, or knows without reading them which ones it
- * needs. Thread-safe. Appends and reads go on during all calls.
+ * needs. Thread-safe. Appends and reads continue during all calls.
  */
 public interface SealedFiles {
     /**
@@ -49,7 +49,7 @@ public interface SealedFiles {
     /**
      * Reads a segment from the disk, and returns its damaged ranges: none if it has left the log.
      *
-     * @param pace is told the bytes of each read. It may block, and may end the call with an exception
+     * @param pace receives the number of bytes of each read. It may block, and may end the call with an exception
      */
     List<LsnRange> verify(Part segment, IntConsumer pace);
 
@@ -59,7 +59,7 @@ public interface SealedFiles {
      * old parts or the new one.
      *
      * @param lsns begins and ends where parts do
-     * @param damage if not null, the old files are kept as evidence, with this text as their report
+     * @param damage if not null, the old files are kept for inspection, with this text as their report
      * @return the end of the new segment. Empty, and nothing has changed, if the parts have changed or the log was truncated, reset or
      *     replaced during the call
      */

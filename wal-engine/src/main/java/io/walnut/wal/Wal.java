@@ -116,7 +116,7 @@ public final class Wal implements AutoCloseable {
         engine.awaitAppended(lsn);
     }
 
-    /** Adds a listener, which is told what becomes durable from now on. */
+    /** Adds a listener, which is notified of what becomes durable from now on. */
     public void addDurableListener(DurableListener listener) {
         engine.addDurableListener(Objects.requireNonNull(listener, "listener"));
     }
@@ -168,7 +168,7 @@ public final class Wal implements AutoCloseable {
     /**
      * Returns a cursor that continues after lost records, where {@link #cursor} fails with {@link WalGapException}.
      *
-     * @param skipped is told of each gap that the cursor has passed. A gap that a compaction left may be reported in parts
+     * @param skipped receives each gap that the cursor has passed. A gap that a compaction left may be reported in parts
      */
     public Cursor cursorOverGaps(long fromLsn, Consumer<Gap> skipped) throws WalException {
         return engine.cursorOverGaps(fromLsn, skipped);
@@ -182,7 +182,7 @@ public final class Wal implements AutoCloseable {
     /**
      * Feeds the records from {@code fromLsn} to {@code toLsn} (exclusive) to consumers, several segments at once. Each segment
      * has a consumer of its own, which runs in one thread and gets the records in order. Returns when all records are fed.
-     * Appends go on meanwhile. The first failure of the log or a consumer, or an interrupt of the calling thread, stops the
+     * Appends continue meanwhile. The first failure of the log or a consumer, or an interrupt of the calling thread, stops the
      * replay and is thrown.
      *
      * @param threads at least 1; more than one per segment has no effect
@@ -231,7 +231,7 @@ public final class Wal implements AutoCloseable {
 
     /**
      * Rolls, and links every segment into an existing directory. The links are durable on return. If this fails, they are
-     * removed. Appends, reads and changes go on while the links are made; the checkpoint is the log as it was at the roll.
+     * removed. Appends, reads and changes continue while the links are made; the checkpoint is the log as it was at the roll.
      */
     public Checkpoint checkpoint(Path targetDirectory) throws WalException {
         return engine.checkpoint(targetDirectory);
@@ -256,8 +256,8 @@ public final class Wal implements AutoCloseable {
 
     /**
      * Replaces damaged records, found by a read or a scrub, with good copies. Each segment that holds one of the LSNs is
-     * written again, from its good frames and the copies. Appends and reads go on meanwhile; a cursor in the damaged segment
-     * continues in the good one. The damaged file is kept as evidence, with a report next to it. Durable on return; after a crash
+     * written again, from its good frames and the copies. Appends and reads continue meanwhile; a cursor in the damaged segment
+     * continues in the good one. The damaged file is kept for inspection, with a report next to it. Durable on return; after a crash
      * each segment is done or not.
      *
      * @param damaged from {@link WalCorruptException#ranges} or a finding of a scrub. LSNs that are not part of the log are
@@ -275,7 +275,7 @@ public final class Wal implements AutoCloseable {
      * record fails with {@link WalGapException}, and cursors skip it. The remaining records of a batch are still recovered
      * together or not at all.
      *
-     * <p>Works in the calling thread, while appends, reads and changes go on. Another call waits. It goes from segment to segment
+     * <p>Works in the calling thread, while appends, reads and changes continue. Another call waits. It goes from segment to segment
      * and needs space for one at most. Each step is durable before the next, and after a crash it is done or not. If this fails,
      * completed steps remain, and the log can be used. Closing the log ends the compaction and waits for that. A cursor in a
      * compacted segment reads it as it was.
@@ -285,7 +285,7 @@ public final class Wal implements AutoCloseable {
      *
      * @param toLsn segments that extend beyond it, and those that are not sealed, stay as they are
      * @param filter decides which records to keep
-     * @param listener is told about the progress after each segment, in the calling thread. It may block, and may end the
+     * @param listener receives the progress after each segment, in the calling thread. It may block, and may end the
      *     compaction
      * @throws WalCorruptException if a segment is damaged; it was left alone
      * @throws WalStorageFullException if there is no space for the segment that was being written
@@ -309,7 +309,7 @@ public final class Wal implements AutoCloseable {
      * allows it.
      *
      * @param bytesPerSecond limit for reads, above 0
-     * @param listener is told about damage, which is also logged
+     * @param listener is notified of damage, which is also logged
      * @return a handle to query and end the scrub. Closing the log ends it as well
      */
     public Scrub scrub(long bytesPerSecond, ScrubListener listener) throws WalException {
@@ -321,7 +321,7 @@ public final class Wal implements AutoCloseable {
         return engine.backend();
     }
 
-    /** Figures since the log was opened. */
+    /** Statistics since the log was opened. */
     public WalStats stats() {
         return engine.stats();
     }

@@ -1,7 +1,7 @@
 package io.walnut.wal;
 
 /**
- * Is told what a log does and how long it takes, for metrics and traces. Called by many threads, some of which hold the log's
+ * Is notified of what a log does and how long it takes, for metrics and traces. Called by many threads, some of which hold the log's
  * lock: be quick, only count, and never call the log. It must not throw. An exception poisons the log, or is thrown by a call
  * that has succeeded, such as an append whose records are durable.
  *

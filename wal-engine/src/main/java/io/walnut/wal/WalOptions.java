@@ -26,13 +26,13 @@ import java.util.function.Supplier;
  * @param pastPageCache whether durable writes bypass the page cache, if the file system allows it. Appends are faster then, and
  *     reads of recent records slower
  * @param compression how batches are compressed, if that makes them smaller
- * @param backend how durable writes reach the disk. The system property and the environment variable that {@link
- *     io.walnut.wal.internal.uring.BackendSelector} names take precedence
+ * @param backend how durable writes reach the disk. The system property {@code walnut.wal.backend} and the environment
+ *     variable {@code WALNUT_WAL_BACKEND} take precedence
  * @param verification what an open reads of sealed segments
  * @param recovery how an open handles damage
  * @param scrubbing whether sealed segments are verified in the background
  * @param backgroundWork which thread prepares and seals segments
- * @param observer is told what the log does and how long it takes
+ * @param observer is notified of what the log does and how long it takes
  * @param identity creates the UUID of a new log
  * @param salts creates the salt of a segment, which differs from one segment to the next, so that an old frame is not taken for a
  *     new one
@@ -247,32 +247,32 @@ public record WalOptions(
         return with(draft -> draft.pastPageCache = past);
     }
 
-    public WalOptions withCompression(Compression how) {
-        return with(draft -> draft.compression = how);
+    public WalOptions withCompression(Compression value) {
+        return with(draft -> draft.compression = value);
     }
 
     public WalOptions withBackend(Backend wanted) {
         return with(draft -> draft.backend = wanted);
     }
 
-    public WalOptions withVerification(Verification what) {
-        return with(draft -> draft.verification = what);
+    public WalOptions withVerification(Verification value) {
+        return with(draft -> draft.verification = value);
     }
 
     public WalOptions withRecovery(RecoveryPolicy policy) {
         return with(draft -> draft.recovery = policy);
     }
 
-    public WalOptions withScrubbing(Scrubbing how) {
-        return with(draft -> draft.scrubbing = how);
+    public WalOptions withScrubbing(Scrubbing value) {
+        return with(draft -> draft.scrubbing = value);
     }
 
-    public WalOptions withBackgroundWork(BackgroundWork who) {
-        return with(draft -> draft.backgroundWork = who);
+    public WalOptions withBackgroundWork(BackgroundWork value) {
+        return with(draft -> draft.backgroundWork = value);
     }
 
-    public WalOptions withObserver(WalObserver who) {
-        return with(draft -> draft.observer = who);
+    public WalOptions withObserver(WalObserver value) {
+        return with(draft -> draft.observer = value);
     }
 
     public WalOptions withIdentity(Supplier<UUID> uuids) {

@@ -3,7 +3,7 @@ package io.walnut.wal;
 import io.walnut.wal.recovery.ScrubCoverage;
 
 /**
- * Figures of a log since it was opened.
+ * Statistics of a log since it was opened.
  *
  * @param startLsn first LSN
  * @param endLsn next LSN to be assigned

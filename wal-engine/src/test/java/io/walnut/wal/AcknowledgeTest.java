@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What an append has reached when its caller hears of it, whatever the policy. */
+/** How far an append has progressed when it is acknowledged, regardless of the durability policy. */
 @Timeout(30)
 class AcknowledgeTest {
     private final FaultyStorage storage = new FaultyStorage();
@@ -28,7 +28,7 @@ class AcknowledgeTest {
 
     @ParameterizedTest
     @MethodSource("policies")
-    void anAppendIsAsFarAsAskedFor(Durability policy) throws Exception {
+    void anAppendReachesTheRequestedStage(Durability policy) throws Exception {
         try (Wal wal = Wal.open(storage, Logs.threads().withDurability(policy))) {
             assertThat(wal.append(Logs.batch("a"), Acknowledge.ENQUEUED)).isZero();
             assertThat(wal.append(Logs.batch("b"), Acknowledge.WRITTEN)).isEqualTo(1);
@@ -45,20 +45,20 @@ class AcknowledgeTest {
     }
 
     @Test
-    void theyAreToldInOrder() throws Exception {
-        List<Long> told = Collections.synchronizedList(new ArrayList<>());
+    void futuresCompleteInOrder() throws Exception {
+        List<Long> reported = Collections.synchronizedList(new ArrayList<>());
         var all = new ArrayList<CompletableFuture<?>>();
         try (Wal wal = Wal.open(storage, Logs.threads())) {
             for (int i = 0; i < 200; i++) {
-                all.add(wal.appendAsync(Logs.batch("x"), Acknowledge.DURABLE).thenAccept(told::add));
+                all.add(wal.appendAsync(Logs.batch("x"), Acknowledge.DURABLE).thenAccept(reported::add));
             }
             CompletableFuture.allOf(all.toArray(CompletableFuture[]::new)).get(10, TimeUnit.SECONDS);
         }
-        assertThat(told).hasSize(200).isSorted();
+        assertThat(reported).hasSize(200).isSorted();
     }
 
     @Test
-    void whoIsToldMayAppend() throws Exception {
+    void aFutureCallbackMayAppend() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.threads())) {
             CompletableFuture<Long> second = wal.appendAsync(Logs.batch("x"), Acknowledge.DURABLE)
                     .thenApply(lsn -> {
@@ -73,7 +73,7 @@ class AcknowledgeTest {
     }
 
     @Test
-    void aPoisonedLogFailsThem() throws Exception {
+    void aPoisonedLogFailsPendingFutures() throws Exception {
         Wal wal = Wal.open(storage, Logs.threads());
         wal.append(Logs.batch("good"));
         storage.refuse((_, kind, _) -> {
@@ -87,7 +87,7 @@ class AcknowledgeTest {
     }
 
     @Test
-    void aCutComesAfterAllThatArePending() throws Exception {
+    void aTruncationFirstCompletesPendingFutures() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.threads().withDurability(Durability.os()))) {
             CompletableFuture<Long> future = wal.appendAsync(Logs.batch("a", "b", "c"), Acknowledge.DURABLE);
             wal.truncateAfter(0);
@@ -97,7 +97,7 @@ class AcknowledgeTest {
     }
 
     @Test
-    void closingMakesThemDurableAndTellsThem() throws Exception {
+    void closingSyncsAndCompletesPendingFutures() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline().withDurability(Durability.os()));
         CompletableFuture<Long> future = wal.appendAsync(Logs.batch("a"), Acknowledge.DURABLE);
         assertThat(future).isNotDone();

@@ -14,7 +14,7 @@ import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Files from elsewhere may be anything, and are somebody else's until the log has them. */
+/** Adopted files may contain anything, and the log does not own them until the adoption is done. */
 class AdoptionTest {
     private static final Path FIRST = Path.of("/elsewhere/first");
     private static final Path SECOND = Path.of("/elsewhere/second");
@@ -45,7 +45,7 @@ class AdoptionTest {
     }
 
     @Test
-    void whatIsAdoptedIsDurableWhoeverWroteIt() throws Exception {
+    void adoptedFilesAreSyncedEvenIfTheirWriterDidNot() throws Exception {
         wal.adopt(List.of(FIRST, SECOND), 4);
         assertThat(Logs.contents(wal)).containsExactly("a", "b", "c", "d");
         try (Wal after = Wal.open(FaultyStorage.of(storage.durable()), Logs.inline())) {
@@ -59,7 +59,7 @@ class AdoptionTest {
         assertThatTheLogIsAsItWas();
     }
 
-    /** Its checksums are good: somebody has computed them. */
+    /** The checksums are valid, but the contents are not. */
     @Test
     void aTrailerThatMakesNoSenseIsRefused() throws Exception {
         byte[] good = Objects.requireNonNull(storage.outside(FIRST));

@@ -116,7 +116,7 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage(RECOVERY);
 
-    /** Their index is the same over every log: applied by the node behind Raft, and without it. */
+    /** The index of named logs is the same whether a node applies it behind Raft or a store applies it directly. */
     @ArchTest
     static final ArchRule namedLogsKnowNothingOfTheLogBelow = noClasses()
             .that()

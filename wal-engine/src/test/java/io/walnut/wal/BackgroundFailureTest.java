@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What goes wrong in the background without being an I/O error, and closes that meet. */
+/** Background failures other than I/O errors, and concurrent closes. */
 @Timeout(30)
 class BackgroundFailureTest {
     private static final String LARGE = "x".repeat(10 << 10);
@@ -76,7 +76,7 @@ class BackgroundFailureTest {
     }
 
     @Test
-    void closesThatMeetAllReturnWhenTheLogIsClosed() throws Exception {
+    void concurrentClosesAllReturnWhenTheLogIsClosed() throws Exception {
         for (int round = 0; round < 50; round++) {
             FaultyStorage directory = new FaultyStorage();
             Wal wal = Wal.open(directory, Logs.threads());
@@ -100,7 +100,7 @@ class BackgroundFailureTest {
     }
 
     @Test
-    void thePoisonedLogGivesItsDirectoryFreeAlsoWhenAFileCannotBeClosed() throws Exception {
+    void aPoisonedLogUnlocksItsDirectoryEvenIfAFileCannotBeClosed() throws Exception {
         FaultyStorage disk = new FaultyStorage();
         AtomicBoolean broken = new AtomicBoolean();
         Wal wal = Wal.open(

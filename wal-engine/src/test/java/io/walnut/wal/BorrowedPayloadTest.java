@@ -14,7 +14,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a cursor lends: good until it goes on or is closed, whatever becomes of the log; after that, at worst, an exception. */
+/**
+ * A payload is valid until its cursor moves or is closed, whatever happens to the log. Later use at worst throws an exception.
+ */
 class BorrowedPayloadTest {
     private static final String RECORD = "x".repeat(3000);
 

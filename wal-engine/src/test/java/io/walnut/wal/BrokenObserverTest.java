@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What an observer throws poisons the log; nobody waits for ever. */
+/** An exception from an observer poisons the log, and no thread waits forever. */
 class BrokenObserverTest {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
 
@@ -59,7 +59,7 @@ class BrokenObserverTest {
 
     @ParameterizedTest
     @EnumSource
-    void whoAppendsHearsOfIt(Call call) {
+    void anAppendFails(Call call) {
         assertTimeoutPreemptively(DEADLINE, () -> {
             Wal wal = Wal.open(new FaultyStorage(), options(call));
             assertThatThrownBy(() -> wal.awaitDurable(wal.append(Logs.batch("a"))))
@@ -71,7 +71,7 @@ class BrokenObserverTest {
 
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "SYNCED")
-    void whoHoldsAFutureHearsOfIt(Call call) throws Exception {
+    void aPendingFutureFails(Call call) throws Exception {
         Wal wal = Wal.open(new FaultyStorage(), options(call));
         CompletableFuture<Long> future = wal.appendAsync(Logs.batch("a"), Acknowledge.DURABLE);
         assertThatThrownBy(() -> future.get(DEADLINE.toSeconds(), TimeUnit.SECONDS))
@@ -81,7 +81,7 @@ class BrokenObserverTest {
     }
 
     @Test
-    void anObserverThatFailsAtThePoisonDoesNotHideItsCause() throws Exception {
+    void anObserverThatFailsOnPoisoningDoesNotHideTheCause() throws Exception {
         FaultyStorage storage = new FaultyStorage();
         Wal wal = Wal.open(storage, Logs.inline().withObserver(new WalObserver() {
             @Override

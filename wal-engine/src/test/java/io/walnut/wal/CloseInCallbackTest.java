@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who closes the log in a callback of it would wait for himself: he is refused, and the log goes on. */
+/** A callback that closes the log would wait for itself, so the close is refused and the log stays usable. */
 class CloseInCallbackTest {
     private static final Duration DEADLINE = Duration.ofSeconds(20);
     private static final int RECORDS = 6;
@@ -48,7 +48,7 @@ class CloseInCallbackTest {
         }
     }
 
-    /** In the first look at the records, and when they are written. */
+    /** The filter is called in the first pass over the records, and again when they are written. */
     @ParameterizedTest
     @ValueSource(ints = {1, 3, RECORDS, RECORDS + 1, 2 * RECORDS})
     void aFilterOfACompaction(int call) {
@@ -89,7 +89,7 @@ class CloseInCallbackTest {
         });
     }
 
-    /** Who hears of what is durable may close the log, also when he hears of it from the thread that compacts. */
+    /** A durable listener may close the log, even if it is called in the thread that compacts. */
     @Test
     void aDurableListenerInTheThreadThatCompacts() {
         assertTimeoutPreemptively(DEADLINE, () -> {
@@ -132,7 +132,7 @@ class CloseInCallbackTest {
             this.call = call;
         }
 
-        private void hear(Call now) {
+        private void onCall(Call now) {
             Wal closed = wal.get();
             if (call == now && closed != null && done.compareAndSet(false, true)) {
                 try {
@@ -145,27 +145,27 @@ class CloseInCallbackTest {
 
         @Override
         public void appended(int records, long bytes, long encodeNanos, long nanos) {
-            hear(Call.APPENDED);
+            onCall(Call.APPENDED);
         }
 
         @Override
         public void wrote(int batches, long bytes, long queueNanos, long nanos, boolean durable) {
-            hear(Call.WROTE);
+            onCall(Call.WROTE);
         }
 
         @Override
         public void synced(long nanos) {
-            hear(Call.SYNCED);
+            onCall(Call.SYNCED);
         }
 
         @Override
         public void rolled(long nanos) {
-            hear(Call.ROLLED);
+            onCall(Call.ROLLED);
         }
 
         @Override
         public void poisoned(WalException cause) {
-            hear(Call.POISONED);
+            onCall(Call.POISONED);
         }
     }
 

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** A log out of which records are taken, through everything that reads it. */
+/** Compacts logs, and reads them in every possible way. */
 class CompactionTest {
     private static final RecoveryListener NOBODY = progress -> true;
     private static final long ALL = Long.MAX_VALUE;
@@ -106,7 +106,7 @@ class CompactionTest {
         assertGaps(wal, expected);
     }
 
-    /** What is said to be missing is what is missing. */
+    /** The reported gaps are exactly the removed records. */
     private static void assertGaps(Wal wal, Map<Long, String> expected) throws WalException {
         List<Long> missing = new ArrayList<>();
         try (Cursor cursor = wal.cursorOverGaps(wal.startLsn(), gap -> {
@@ -138,7 +138,7 @@ class CompactionTest {
 
     @ParameterizedTest
     @MethodSource("ways")
-    void whatTheFilterDoesNotKeepIsGoneAndTheRestHasItsLsn(Compression how) throws Exception {
+    void filteredRecordsAreRemovedAndTheOthersKeepTheirLsns(Compression how) throws Exception {
         WalOptions options = Logs.inline().withCompression(how);
         Wal wal = Wal.open(storage, options);
         NavigableMap<Long, String> records = fill(wal, 120);
@@ -183,9 +183,9 @@ class CompactionTest {
         wal.close();
     }
 
-    /** A scrub opens files by their names, and what is being written has had the name of another file before. */
+    /** A scrub opens files by name, and the next output file reuses the temporary name of the previous one. */
     @Test
-    void whatWasCompactedIsVerifiedWhileTheNextIsWritten(@TempDir Path directory) throws Exception {
+    void aCompactedSegmentIsVerifiedWhileTheNextIsWritten(@TempDir Path directory) throws Exception {
         List<ScrubFinding> findings = new CopyOnWriteArrayList<>();
         try (Wal wal = Wal.open(directory, Logs.threads())) {
             fill(wal, 120);
@@ -214,7 +214,7 @@ class CompactionTest {
     }
 
     @Test
-    void aLogOfWhichNothingIsLeftGoesOnWhereItEnded() throws Exception {
+    void aFullyCompactedLogContinuesAtItsEnd() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         fill(wal, 60);
         wal.roll();
@@ -235,9 +235,9 @@ class CompactionTest {
         wal.close();
     }
 
-    /** What comes is compacted away before it is read, again and again. */
+    /** New records are repeatedly compacted away before they are read. */
     @Test
-    void whoWaitsForARecordIsNotToldThatNoneCame() throws Exception {
+    void aWaitingTailDoesNotTimeOutOnCompactedRecords() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         CompletableFuture<String> read = CompletableFuture.supplyAsync(() -> {
             try (TailCursor tail = wal.tail(0)) {
@@ -263,7 +263,7 @@ class CompactionTest {
     }
 
     @Test
-    void whatIsLeftAsItIsIsNotWrittenAgain() throws Exception {
+    void unchangedSegmentsAreNotRewritten() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         NavigableMap<Long, String> records = fillDensely(wal);
         wal.roll();
@@ -355,7 +355,7 @@ class CompactionTest {
     }
 
     @Test
-    void aCursorInASegmentReadsItAsItWasAndGoesOnInWhatTookItsPlace() throws Exception {
+    void aCursorFinishesTheOldSegmentAndContinuesInItsReplacement() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         fill(wal, 60);
         wal.roll();
@@ -396,7 +396,7 @@ class CompactionTest {
     }
 
     @Test
-    void withoutRoomNothingIsChangedAndTheLogGoesOn() throws Exception {
+    void onAFullDiskNothingChangesAndTheLogStaysUsable() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         NavigableMap<Long, String> records = fill(wal, 60);
         wal.roll();
@@ -418,7 +418,7 @@ class CompactionTest {
     }
 
     @Test
-    void aListenerOrAnInterruptEndsItAndWhatWasDoneStaysDone() throws Exception {
+    void aListenerOrAnInterruptEndsItAndCompletedStepsRemain() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         NavigableMap<Long, String> records = fillDensely(wal);
         wal.roll();
@@ -465,7 +465,7 @@ class CompactionTest {
     }
 
     @Test
-    void whatIsTrimmedOrTruncatedMeanwhileIsLookedAtAnew() throws Exception {
+    void aConcurrentTrimOrTruncationMakesItRetry() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         NavigableMap<Long, String> records = fill(wal, 120);
         wal.roll();
@@ -523,7 +523,7 @@ class CompactionTest {
                 thrown.add(e);
             }
         });
-        Logs.await("the compaction is told", () -> isClosed(wal));
+        Logs.await("the log is closed", () -> isClosed(wal));
         goOn.countDown();
         compacts.join();
         closes.join();
@@ -545,7 +545,7 @@ class CompactionTest {
     }
 
     @Test
-    void appendsAndReadsGoOnMeanwhile() throws Exception {
+    void appendsAndReadsContinueMeanwhile() throws Exception {
         Wal wal = Wal.open(storage, Logs.threads());
         NavigableMap<Long, String> records = fill(wal, 120);
         wal.roll();
@@ -590,11 +590,11 @@ class CompactionTest {
                         Wal.open(FaultyStorage.of(files), Logs.inline().withVerification(WalOptions.Verification.FULL)))
                 .isInstanceOf(WalCorruptException.class);
 
-        FaultyStorage mended = FaultyStorage.of(files);
+        FaultyStorage reopened = FaultyStorage.of(files);
         RecoveryPolicy quarantine = RecoveryPolicy.defaults().withOnCorruption(RecoveryPolicy.OnCorruption.QUARANTINE);
         WalOptions full = Logs.inline().withVerification(WalOptions.Verification.FULL);
-        Wal.open(mended, full.withRecovery(quarantine)).close();
-        try (Wal again = Wal.open(mended, full)) {
+        Wal.open(reopened, full.withRecovery(quarantine)).close();
+        try (Wal again = Wal.open(reopened, full)) {
             assertThat(again.recoveryReport().holes()).hasSize(1);
             long from = again.recoveryReport().holes().getFirst().fromLsn();
             long to = again.recoveryReport().holes().getFirst().toLsn();
@@ -621,7 +621,7 @@ class CompactionTest {
                     .isInstanceOfSatisfying(
                             WalGapException.class, gap -> assertThat(gap.gap()).isEqualTo(lost.getFirst()));
         }
-        Wal.open(mended, full).close();
+        Wal.open(reopened, full).close();
 
         FaultyStorage repaired = FaultyStorage.of(files);
         try (Wal again =

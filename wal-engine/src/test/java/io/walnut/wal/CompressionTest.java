@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Batches that are written smaller than they are, through everything that looks at frames. */
+/** Compressed batches, read by everything that parses frames. */
 class CompressionTest {
     @TempDir
     Path root;
@@ -99,7 +99,7 @@ class CompressionTest {
 
     @ParameterizedTest
     @MethodSource("ways")
-    void toolsCheckpointsAndAdoptionsKnowIt(Compression how) throws Exception {
+    void toolsCheckpointsAndAdoptionsReadCompressedFrames(Compression how) throws Exception {
         Path directory = root.resolve("log");
         Path checkpoint = Files.createDirectory(root.resolve("checkpoint"));
         List<String> expected;
@@ -109,9 +109,9 @@ class CompressionTest {
             taken = wal.checkpoint(checkpoint);
         }
         assertThat(WalInspector.verify(directory).records()).isEqualTo(expected.size());
-        List<String> looked = new ArrayList<>();
-        WalInspector.each(directory, OptionalLong.empty(), lost -> {}, record -> looked.add(Logs.text(record)));
-        assertThat(looked).isEqualTo(expected);
+        List<String> inspected = new ArrayList<>();
+        WalInspector.each(directory, OptionalLong.empty(), lost -> {}, record -> inspected.add(Logs.text(record)));
+        assertThat(inspected).isEqualTo(expected);
         try (Wal other = Wal.open(root.resolve("other"), options(Compression.none()))) {
             other.adopt(
                     taken.segments().stream()
@@ -120,16 +120,16 @@ class CompressionTest {
                     taken.endLsn());
             assertThat(Logs.contents(other)).isEqualTo(expected);
         }
-        // Damage in the middle of it: what is before is given.
+        // With damage in the middle, the records before it are returned.
         Path first = directory.resolve(Segment.name(0));
         byte[] bytes = Files.readAllBytes(first);
         bytes[bytes.length / 2] ^= 1;
         Files.write(first, bytes);
-        looked.clear();
+        inspected.clear();
         assertThatThrownBy(() -> WalInspector.each(
-                        directory, OptionalLong.empty(), lost -> {}, record -> looked.add(Logs.text(record))))
+                        directory, OptionalLong.empty(), lost -> {}, record -> inspected.add(Logs.text(record))))
                 .isInstanceOf(WalCorruptException.class);
-        assertThat(looked).isNotEmpty().isEqualTo(expected.subList(0, looked.size()));
+        assertThat(inspected).isNotEmpty().isEqualTo(expected.subList(0, inspected.size()));
         assertThatThrownBy(() -> WalInspector.verify(directory)).isInstanceOf(WalCorruptException.class);
     }
 
@@ -172,7 +172,7 @@ class CompressionTest {
         }
     }
 
-    /** Bytes that were not made by a compressor, under a checksum that is right: found out, in every length that they may claim. */
+    /** Invalid compressed data with a valid checksum is detected, whatever length it claims. */
     @Test
     void nonsenseUnderAGoodChecksumIsCorrupt() throws Exception {
         Random random = new Random(9);

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Changes of the segments while others append, wait and listen: all of them come through, and none waits for another for ever. */
+/** Changes of the segments while other threads append, wait and listen. All of them complete without a deadlock. */
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class ConcurrentChangesTest {
     private static final long DEADLINE_SECONDS = 20;
@@ -121,7 +121,7 @@ class ConcurrentChangesTest {
         wal.enqueue(Logs.batch("2"));
         Task truncation = Task.of(wal, log -> log.truncateAfter(0));
         truncation.waits();
-        Task waiter = Task.of(wal, wait); // its turn comes behind the truncation's
+        Task waiter = Task.of(wal, wait); // it runs after the truncation
         waiter.waits();
         storage.held = false;
         storage.gate.countDown();
@@ -143,7 +143,7 @@ class ConcurrentChangesTest {
 
     @ParameterizedTest
     @MethodSource("changes")
-    void aChangeComesThroughWhileRecordsKeepComing(Use change) throws Exception {
+    void appendsDoNotStarveAChange(Use change) throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         Wal wal = Wal.open(slow(), OPTIONS);
         wal.addDurableListener(listener(lsn -> {}));
@@ -161,7 +161,7 @@ class ConcurrentChangesTest {
 
     @ParameterizedTest
     @MethodSource("changes")
-    void soDoesOneThatAListenerMakes(Use change) throws Exception {
+    void appendsDoNotStarveAChangeByAListener(Use change) throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         Wal wal = Wal.open(slow(), OPTIONS);
         AtomicBoolean once = new AtomicBoolean();
@@ -183,18 +183,18 @@ class ConcurrentChangesTest {
     }
 
     @Test
-    void aListenerMayWaitForWhoAppendsWhileAChangeWaitsForTheListener() throws Exception {
+    void aListenerMayWaitForAnAppendWhileAChangeWaitsForTheListener() throws Exception {
         Wal wal = Wal.open(new FaultyStorage(), Logs.threads());
-        CountDownLatch told = new CountDownLatch(1);
+        CountDownLatch reported = new CountDownLatch(1);
         CountDownLatch appended = new CountDownLatch(1);
         wal.addDurableListener(listener(lsn -> {
             if (lsn == 1) {
-                told.countDown();
+                reported.countDown();
                 passed(appended);
             }
         }));
         Task first = Task.of(wal, log -> log.append(Logs.batch("0")));
-        passed(told);
+        passed(reported);
         Task trim = Task.of(wal, log -> log.trimBefore(1));
         trim.waits();
 
@@ -217,7 +217,7 @@ class ConcurrentChangesTest {
                         log.enqueue(batch);
                     }
                 } catch (WalClosedException e) {
-                    // it was the close that came through
+                    // the close ran first
                 }
             });
         }
@@ -230,7 +230,7 @@ class ConcurrentChangesTest {
     }
 
     private interface OnDurable {
-        void told(long durableLsn) throws Exception;
+        void accept(long durableLsn) throws Exception;
     }
 
     private static DurableListener listener(OnDurable onDurable) {
@@ -238,7 +238,7 @@ class ConcurrentChangesTest {
             @Override
             public void onDurable(long durableLsn) {
                 try {
-                    onDurable.told(durableLsn);
+                    onDurable.accept(durableLsn);
                 } catch (Exception e) {
                     throw new AssertionError(e);
                 }

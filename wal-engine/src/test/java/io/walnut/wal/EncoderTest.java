@@ -10,7 +10,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What a program's own encoder does to the buffer that it is lent does not reach the frames in it. */
+/** An encoder may change the settings of the buffer without affecting the frames in it. */
 class EncoderTest {
     private static final int BYTES = 400;
 
@@ -23,7 +23,7 @@ class EncoderTest {
 
     @ParameterizedTest
     @MethodSource("compressions")
-    void mayWriteInTheOrderOfBytesThatItWants(Compression compression) throws Exception {
+    void mayChangeTheByteOrder(Compression compression) throws Exception {
         WalOptions options = Logs.inline().withCompression(compression);
         try (Wal wal = Wal.open(directory, options)) {
             Batch batch = new Batch();

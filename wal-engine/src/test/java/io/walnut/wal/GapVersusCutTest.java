@@ -14,7 +14,7 @@ import java.util.concurrent.CyclicBarrier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Who stands in a gap that a compaction left while it is truncated away hears of the gap, or that there is nothing. */
+/** A reader inside a compaction gap that is being truncated gets either the gap or the end of the log. */
 @ExtendWith(QuietLog.class)
 class GapVersusCutTest {
     private static final int ROUNDS = 600;
@@ -37,7 +37,7 @@ class GapVersusCutTest {
     }
 
     @Test
-    void aReadThatBeganBeforeTheCutIsToldOfTheGap() throws Exception {
+    void aReadThatBeganBeforeTheTruncationReportsTheGap() throws Exception {
         try (Wal wal = compacted()) {
             boolean[] cut = {false};
             storage.refuse((ordinal, kind, name) -> {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A cursor in the middle of a batch whose end is taken back. */
+/** A cursor in the middle of a batch whose end is truncated. */
 class LogCursorTest {
     private Wal wal;
     private Cursor cursor;
@@ -40,7 +40,7 @@ class LogCursorTest {
     }
 
     @Test
-    void readsWhatWasWrittenAnew() throws Exception {
+    void readsRecordsAppendedAfterTheTruncation() throws Exception {
         wal.truncateAfter(0);
         wal.append(Logs.batch("one", "two"));
         assertThat(cursor.next()).isTrue();
@@ -51,7 +51,7 @@ class LogCursorTest {
     }
 
     @Test
-    void readsWhatWasWrittenAnewIntoALogThatWasReset() throws Exception {
+    void readsRecordsAppendedAfterAReset() throws Exception {
         wal.reset(1);
         wal.append(Logs.batch("one"));
         assertThat(cursor.next()).isTrue();

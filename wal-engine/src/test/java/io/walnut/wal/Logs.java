@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** What the tests of one failure each have in common: a small log that works in the caller's thread, and its records as text. */
+/** Shared by tests: options for a small log that works in the caller's thread, and its records as text. */
 public final class Logs {
     public static final int SEGMENT_BYTES = 32 << 10;
 

@@ -12,7 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Files from elsewhere are not always what a log's own are. */
+/** Adopted paths may be symbolic links or lie in an archive. */
 class OtherFilesTest {
     @TempDir
     Path directory;

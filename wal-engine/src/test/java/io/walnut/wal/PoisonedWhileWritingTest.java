@@ -16,16 +16,16 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The background poisons the log while the log's own thread is giving a write to the disk: everybody hears of it. */
+/** The background poisons the log while the sync thread is submitting a write. Every waiting thread gets the failure. */
 @Timeout(60)
 class PoisonedWhileWritingTest {
     private final FaultyStorage disk = new FaultyStorage();
     private final CountDownLatch giving = new CountDownLatch(1);
     private final CountDownLatch poisoned = new CountDownLatch(1);
-    private final CountDownLatch told = new CountDownLatch(1);
+    private final CountDownLatch reported = new CountDownLatch(1);
     private final Map<String, Integer> writes = new ConcurrentHashMap<>();
 
-    /** Its segments cannot be sealed; that turns out when the second write of the next one is being given to the disk. */
+    /** Sealing fails while the second write of the next segment is being submitted. */
     private final class Unsealable extends ForwardingStorage {
         Unsealable() {
             super(disk);
@@ -106,7 +106,7 @@ class PoisonedWhileWritingTest {
     }
 
     @Test
-    void whoeverWaitsForAnAppendHearsOfIt() throws Exception {
+    void everyWaitingAppendFails() throws Exception {
         WalObserver observer = new WalObserver() {
             @Override
             public void poisoned(WalException cause) {
@@ -120,14 +120,14 @@ class PoisonedWhileWritingTest {
 
             @Override
             public void onPoisoned(WalException cause) {
-                told.countDown();
+                reported.countDown();
             }
         });
         while (writes.size() < 2) {
             append(wal).get(20, TimeUnit.SECONDS);
         }
         CompletableFuture<Long> append = append(wal);
-        awaitLatch(told);
+        awaitLatch(reported);
         assertThatThrownBy(() -> append.get(20, TimeUnit.SECONDS)).hasCauseInstanceOf(WalPoisonedException.class);
         assertThatThrownBy(wal::close).isInstanceOf(WalPoisonedException.class);
     }

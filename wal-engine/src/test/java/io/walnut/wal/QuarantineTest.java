@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
-/** Damage, an open that is told what to do about it, and what the log holds then. */
+/** Opens damaged logs with each recovery policy, and checks what they contain afterwards. */
 @Tag("full")
 class QuarantineTest {
     private static final int BLOCK = 4096;
@@ -137,7 +137,7 @@ class QuarantineTest {
     private static void check(Row row) throws Exception {
         Map<String, byte[]> files = log(row.closed);
         row.harm.to(files);
-        byte[] evidence = files.get(row.file);
+        byte[] damagedBytes = files.get(row.file);
         boolean harmed = row.verdict != Verdict.SEALED;
         if (harmed) {
             assertThatThrownBy(() -> open(files, OnCorruption.FAIL)).isInstanceOf(WalCorruptException.class);
@@ -154,7 +154,7 @@ class QuarantineTest {
         }
         if (harmed) {
             assertThat(storage.contents()).containsKey(row.file + ".report").doesNotContainKey(row.file);
-            assertThat(storage.contents().get(row.file + ".quarantined")).isEqualTo(evidence);
+            assertThat(storage.contents().get(row.file + ".quarantined")).isEqualTo(damagedBytes);
         }
         try (Wal again = open(storage.contents(), OnCorruption.FAIL)) { // the holes are known now
             assertThat(again.recoveryReport().corrupt()).isFalse();
@@ -232,14 +232,14 @@ class QuarantineTest {
     }
 
     @Test
-    void aCrashAtAnyOperationLeavesTheDamageOrTheHoleAndAlwaysTheEvidence() throws Exception {
+    void aCrashAtAnyOperationLeavesTheDamageOrTheHoleAndKeepsTheDamagedFile() throws Exception {
         for (Row row : ROWS) {
             if (row.verdict == Verdict.SEALED || row.verdict == Verdict.MISSING) {
                 continue;
             }
             Map<String, byte[]> files = log(row.closed);
             row.harm.to(files);
-            byte[] evidence = bytes(files, row.file);
+            byte[] damagedBytes = bytes(files, row.file);
             FaultyStorage undisturbed = FaultyStorage.of(files);
             Wal.open(undisturbed, full(OnCorruption.QUARANTINE));
             for (long crashAt = 1; crashAt <= undisturbed.operations(); crashAt++) {
@@ -253,21 +253,21 @@ class QuarantineTest {
                                     image.getOrDefault(row.file, new byte[0]),
                                     image.getOrDefault(row.file + ".quarantined", new byte[0])))
                             .as(where)
-                            .anyMatch(bytes -> Arrays.equals(bytes, evidence));
+                            .anyMatch(bytes -> Arrays.equals(bytes, damagedBytes));
                     FaultyStorage disk = FaultyStorage.of(image);
                     try (Wal wal = Wal.open(disk, full(OnCorruption.QUARANTINE))) {
                         assertHolds(wal, row.lost, row.endLsn);
                     }
                     assertThat(disk.contents().get(row.file + ".quarantined"))
                             .as(where)
-                            .isEqualTo(evidence);
+                            .isEqualTo(damagedBytes);
                 }
             }
         }
     }
 
     @Test
-    void aLogEndsWhereItIsToldToAndDamageBehindThatDoesNotMatter() throws Exception {
+    void aLogEndsAtTheRequestedLsnAndLaterDamageIsIgnored() throws Exception {
         for (long end = 0; end <= RECORDS; end++) {
             Map<String, byte[]> files = log(true);
             flip(files, SECOND, 3 * BLOCK + 50); // LSN 7
@@ -299,18 +299,19 @@ class QuarantineTest {
     }
 
     @Test
-    void aFullVerificationTellsHowFarItHasComeAndCanBeCancelled() throws Exception {
+    void aFullVerificationReportsProgressAndCanBeCancelled() throws Exception {
         Map<String, byte[]> files = log(true);
-        List<RecoveryProgress> told = new ArrayList<>();
+        List<RecoveryProgress> reported = new ArrayList<>();
         WalOptions options = Logs.threads().withVerification(WalOptions.Verification.FULL);
         RecoveryPolicy policy = RecoveryPolicy.defaults();
         try (Wal wal = Wal.open(
-                FaultyStorage.of(files), options.withRecovery(policy.withListener(progress -> told.add(progress))))) {
+                FaultyStorage.of(files),
+                options.withRecovery(policy.withListener(progress -> reported.add(progress))))) {
             assertThat(wal.endLsn()).isEqualTo(RECORDS);
         }
-        assertThat(told).extracting(RecoveryProgress::segmentsDone).containsExactly(1, 2, 3);
-        assertThat(told.getLast().bytesDone())
-                .isEqualTo(told.getLast().bytesTotal())
+        assertThat(reported).extracting(RecoveryProgress::segmentsDone).containsExactly(1, 2, 3);
+        assertThat(reported.getLast().bytesDone())
+                .isEqualTo(reported.getLast().bytesTotal())
                 .isPositive();
 
         FaultyStorage storage = FaultyStorage.of(files);

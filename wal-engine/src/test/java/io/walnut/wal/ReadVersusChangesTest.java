@@ -15,8 +15,8 @@ import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Readers of all kinds while segments are sealed, trimmed, used again, cut and, in the end, the log is closed under them. A record
- * says which LSN it is and is filled with it: so bytes of another segment, or of another record, would be seen.
+ * Readers of all kinds run while segments are sealed, trimmed, recycled and truncated, and while the log is closed. Each record
+ * is filled with its LSN, so bytes of another segment or record would be noticed.
  */
 class ReadVersusChangesTest {
     private static final int READERS = 4;
@@ -27,7 +27,7 @@ class ReadVersusChangesTest {
     Path directory;
 
     @RepeatedTest(2)
-    void everyoneReadsWhatWasWrittenOrHearsWhyNot() throws Exception {
+    void everyReaderGetsTheWrittenBytesOrATypedError() throws Exception {
         Wal wal = Wal.open(directory, Logs.threads());
         AtomicLong seen = new AtomicLong();
         List<CompletableFuture<Void>> readers = new ArrayList<>();
@@ -89,7 +89,7 @@ class ReadVersusChangesTest {
                 }
                 seen.incrementAndGet();
             }
-            // A cursor at the end does not hear that the log is closed; who asks for its end does.
+            // A cursor at the end does not notice that the log is closed, but a call that asks for the end does.
             wal.read(wal.startLsn());
         } catch (WalTrimmedException | WalRangeException e) {
             // from the beginning again

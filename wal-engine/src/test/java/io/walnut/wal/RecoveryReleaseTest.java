@@ -45,9 +45,9 @@ class RecoveryReleaseTest {
         assertThat(storage.open).isEmpty();
     }
 
-    /** Whatever operation of the open it strikes. */
+    /** The error is injected at each operation of the open in turn. */
     @Test
-    void anErrorGivesFilesAndDirectoryFree() throws Exception {
+    void anErrorReleasesTheFilesAndTheDirectory() throws Exception {
         FaultyStorage left = new FaultyStorage();
         Wal wal = Wal.open(left, Logs.inline());
         wal.append(Logs.batch("one"));

@@ -75,7 +75,7 @@ class RecyclingTest {
     }
 
     @Test
-    void aSegmentThatSomebodyReadsIsNotWrittenAgain() throws Exception {
+    void aSegmentThatIsBeingReadIsNotRecycled() throws Exception {
         try (Wal wal = Wal.open(directory, Logs.inline())) {
             append(wal, RECORDS);
             try (Cursor cursor = wal.cursor(0)) {
@@ -89,7 +89,7 @@ class RecyclingTest {
 
     /** Old frames above the new end, with a proof in them that they had been durable, must not be taken for this log's. */
     @Test
-    void whatIsTakenBackDoesNotComeBackOutOfARecycledFile() throws Exception {
+    void truncatedRecordsDoNotReappearFromARecycledFile() throws Exception {
         try (Wal wal = Wal.open(directory, Logs.inline())) {
             append(wal, RECORDS);
             trim(wal, 30); // the next segment is made of a file that holds LSNs below 30
@@ -136,7 +136,7 @@ class RecyclingTest {
     }
 
     @Test
-    void aSpareFileThatCannotBeRenamedGoesAndTheLogGoesOn() throws Exception {
+    void aSpareFileThatCannotBeRenamedIsDeleted() throws Exception {
         FaultyStorage storage = new FaultyStorage();
         try (Wal wal = Wal.open(storage, Logs.inline().withSpareSegments(1))) {
             append(wal, RECORDS);

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A segment that is damaged while the log is open is replaced by a good one, beside everything else. */
+/** A damaged segment of an open log is replaced while the log is in use. */
 @ExtendWith(QuietLog.class)
 class RepairOfOpenLogTest {
     private static final int BLOCK = 4096;
@@ -173,7 +173,7 @@ class RepairOfOpenLogTest {
     }
 
     @Test
-    void aSegmentThatTheDiskDoesNotGiveBackIsTakenFromTheCopyAsAWhole() throws Exception {
+    void anUnreadableSegmentIsTakenFromTheCopyAsAWhole() throws Exception {
         boolean[] bad = {false};
         Storage unreadable = new ForwardingStorage(storage) {
             @Override
@@ -219,7 +219,7 @@ class RepairOfOpenLogTest {
 
     /** A copy that was made before a truncation has records at the same LSNs, which are not what is lost. */
     @Test
-    void whatWasTruncatedDoesNotComeBack() throws Exception {
+    void truncatedRecordsDoNotReappear() throws Exception {
         try (Wal wal = open(files())) {
             FaultyStorage copies = copies();
             wal.truncateAfter(1);
@@ -239,9 +239,9 @@ class RepairOfOpenLogTest {
         }
     }
 
-    /** Ids of files that are gone may be taken again, but not those of evidence: an open would set aside the wrong file. */
+    /** Ids of deleted files may be reused, but not those of quarantined files: an open would quarantine the wrong file. */
     @Test
-    void evidenceOfAnEarlierRepairStays() throws Exception {
+    void filesQuarantinedByAnEarlierRepairRemain() throws Exception {
         WalOptions options = Logs.inline().withSpareSegments(0);
         Wal wal = open(storage, options);
         FaultyStorage copies = FaultyStorage.of(storage.contents());
@@ -294,7 +294,7 @@ class RepairOfOpenLogTest {
     }
 
     @Test
-    void whatIsTrimmedNeedsNoCopy() throws Exception {
+    void trimmedRecordsNeedNoCopy() throws Exception {
         Wal wal = open(storage);
         wal.trimBefore(2);
         damage(storage, FIRST, BLOCK + 50);
@@ -400,9 +400,12 @@ class RepairOfOpenLogTest {
         assertThat(good).isGreaterThan(20);
     }
 
-    /** What a compaction made has a higher id than the tail, and one without a header does not say that it is none of it. */
+    /**
+     * The output of a compaction has a higher id than the tail. If its header is lost, nothing else shows that it is not part
+     * of the tail.
+     */
     @Test
-    void whatACrashKeptFromBeingSetAsideIsNotTakenForAPartOfTheTail() throws Exception {
+    void aFileThatACrashLeftUnquarantinedIsNotTakenForTheTail() throws Exception {
         Wal wal = open(storage);
         wal.compact(10, record -> true, progress -> true);
         wal.roll();
@@ -474,9 +477,9 @@ class RepairOfOpenLogTest {
         assertThat(poisoned).isPositive();
     }
 
-    /** With threads, on files: appends, reads, trims and truncations go on meanwhile. */
+    /** With threads and real files: appends, reads, trims and truncations continue meanwhile. */
     @Test
-    void besideEverythingElse() throws Exception {
+    void runsConcurrentlyWithOtherOperations() throws Exception {
         Path made = Files.createDirectories(directory.resolve("copies"));
         try (Wal wal = Wal.open(directory.resolve("log"), Logs.threads())) {
             for (int i = 0; i < 60; i++) {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
-/** What is damaged is taken from a copy of it, and from nothing else. */
+/** Damaged records are restored from a matching copy, and from no other. */
 class RepairTest {
     private static final int BLOCK = 4096;
     private static final int RECORDS = 12;
@@ -167,7 +167,7 @@ class RepairTest {
 
     /** The copy has LSNs that were truncated since, and written anew: they are not what was lost. */
     @Test
-    void whatWasTruncatedDoesNotComeBack() throws Exception {
+    void truncatedRecordsDoNotReappear() throws Exception {
         FaultyStorage storage = new FaultyStorage();
         WalOptions options = Logs.inline();
         Wal wal = Wal.open(storage, options);
@@ -214,7 +214,7 @@ class RepairTest {
 
     /** What was damaged before a reset was set aside as well, and a backup may still have it. */
     @Test
-    void whatWasResetAwayDoesNotFillAHoleOfTheLogThatCameAfterIt() throws Exception {
+    void recordsFromBeforeAResetDoNotFillALaterHole() throws Exception {
         int[] salt = {1};
         WalOptions options = full(RecoveryPolicy.defaults()).withSalts(() -> salt[0]++);
         WalOptions quarantine = options.withRecovery(
@@ -250,7 +250,7 @@ class RepairTest {
 
     /** The same where what came after the reset was compacted, damaged as a whole, and has no good copy. */
     @Test
-    void whatWasResetAwayDoesNotFillAHoleInWhatWasCompactedAfterIt() throws Exception {
+    void recordsFromBeforeAResetDoNotFillAHoleInACompactedSegment() throws Exception {
         fillsNothingOfBefore((wal, _) -> {
             wal.reset(0);
             append(wal, "new ");
@@ -260,7 +260,7 @@ class RepairTest {
 
     /** And where the log was replaced by segments from elsewhere. */
     @Test
-    void whatWasThereBeforeAnAdoptionDoesNotFillAHoleInWhatWasAdopted() throws Exception {
+    void recordsFromBeforeAnAdoptionDoNotFillAHoleInAnAdoptedSegment() throws Exception {
         fillsNothingOfBefore((wal, storage) -> {
             FaultyStorage elsewhere = new FaultyStorage();
             Path adopted = Path.of("/elsewhere/adopted");

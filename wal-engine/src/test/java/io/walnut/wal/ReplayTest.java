@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Several segments fed at once, against what was appended. */
+/** Replays several segments in parallel, and compares the records with those that were appended. */
 class ReplayTest {
     private final List<String> model = new ArrayList<>(); // by LSN
     private Wal wal;
@@ -85,7 +85,7 @@ class ReplayTest {
     }
 
     @Test
-    void severalSegmentsAreUnderWayAtOnce() throws Exception {
+    void severalSegmentsAreReplayedAtOnce() throws Exception {
         CountDownLatch both = new CountDownLatch(2);
         wal.replay(30, model.size(), 2, range -> {
             both.countDown();
@@ -132,7 +132,7 @@ class ReplayTest {
         assertThat(ended).hasSizeLessThanOrEqualTo(3);
     }
 
-    /** Waits as a consumer would that hands its records on; forever, where nobody tells it to stop. */
+    /** Blocks like a consumer that passes its records on, until it is interrupted. */
     private static void untilInterrupted() {
         try {
             new CountDownLatch(1).await();
@@ -159,7 +159,7 @@ class ReplayTest {
     }
 
     @Test
-    void whatIsNotThereIsRefused() {
+    void aRangeOutsideTheLogIsRefused() {
         assertThatThrownBy(() -> wal.replay(29, 40, 1, range -> record -> {})).isInstanceOf(WalTrimmedException.class);
         assertThatThrownBy(() -> wal.replay(30, model.size() + 1, 1, range -> record -> {}))
                 .isInstanceOf(WalRangeException.class);
@@ -170,7 +170,7 @@ class ReplayTest {
     }
 
     @Test
-    void whatIsCutAwayMeanwhileIsMissed() {
+    void aConcurrentTruncationFailsTheReplay() {
         assertThatThrownBy(() -> wal.replay(30, model.size(), 1, range -> record -> {
                     if (record.lsn() == 50) {
                         wal.truncateAfter(100);

@@ -60,7 +60,7 @@ class ScrubTest {
     /** Where the damage is, and the LSNs that are said to be damaged. */
     @ParameterizedTest
     @CsvSource({"8200, 1, 2", "4100, 0, 1", "20490, 4, 5", "20, 0, 5", "-20, 0, 5", "-70, 0, 5"})
-    void damageIsToldWithItsLsns(int position, long fromLsn, long toLsn) throws Exception {
+    void damageIsReportedWithItsLsns(int position, long fromLsn, long toLsn) throws Exception {
         FaultyStorage good = sealed();
         Map<String, byte[]> files = good.contents();
         byte[] bytes = Objects.requireNonNull(files.get(SEALED));
@@ -129,7 +129,7 @@ class ScrubTest {
     }
 
     @Test
-    void aPageThatTheDiskDoesNotGiveBackIsToldAsSuchAndTheRestIsRead() throws Exception {
+    void anUnreadablePageIsReportedAndTheRestIsRead() throws Exception {
         List<ScrubFinding> findings = new CopyOnWriteArrayList<>();
         try (Wal wal = Wal.open(new Unreadable(FaultyStorage.of(sealed().contents()), 2 * BLOCK), Logs.inline());
                 Scrub scrub = wal.scrub(QUICK, findings::add)) {
@@ -139,7 +139,7 @@ class ScrubTest {
     }
 
     @Test
-    void aFileCutBehindTheLogsBackIsFound(@TempDir Path directory) throws Exception {
+    void aFileTruncatedFromOutsideIsFound(@TempDir Path directory) throws Exception {
         List<ScrubFinding> findings = new CopyOnWriteArrayList<>();
         try (Wal wal = Wal.open(directory, Logs.threads())) {
             wal.append(Logs.batch("0" + "x".repeat(6000)));
@@ -155,7 +155,7 @@ class ScrubTest {
     }
 
     @Test
-    void aLogThatIsToldToScrubsByItselfAndTellsItsObserver() throws Exception {
+    void aConfiguredScrubRunsAndReportsToTheObserver() throws Exception {
         FaultyStorage storage = FaultyStorage.of(sealed().contents());
         List<LsnRange> corrupt = new CopyOnWriteArrayList<>();
         WalOptions options = Logs.threads()
@@ -187,7 +187,7 @@ class ScrubTest {
     }
 
     @Test
-    void withoutBeingToldALogDoesNotScrub() throws Exception {
+    void aLogDoesNotScrubByDefault() throws Exception {
         try (Wal wal = Wal.open(FaultyStorage.of(sealed().contents()), Logs.threads())) {
             assertThat(wal.stats().scrub()).isEqualTo(ScrubCoverage.NONE);
         }

@@ -50,7 +50,7 @@ class SealedFilesTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aPowerCutAtAnyStepLeavesTheOldSegmentsOrTheNewOne(boolean evidence) throws Exception {
+    void aPowerCutAtAnyStepLeavesTheOldSegmentsOrTheNewOne(boolean quarantines) throws Exception {
         List<String> kept = Stream.of(1, 4, 6, 7, 8).map(ALL::get).toList();
         boolean done = false;
         for (int step = 1; !done; step++) {
@@ -65,7 +65,7 @@ class SealedFilesTest {
                                     .replace(
                                             new LsnRange(0, 6),
                                             lsn -> lsn > 4 ? null : wal.read(lsn <= 1 ? 1 : 4),
-                                            evidence ? "why" : null))
+                                            quarantines ? "why" : null))
                             .hasValue(6);
                 }
                 done = true;
@@ -77,7 +77,8 @@ class SealedFilesTest {
                 try (Wal again = Wal.open(disk, Logs.inline().withVerification(WalOptions.Verification.FULL))) {
                     List<String> found = Logs.contents(again);
                     assertThat(found).as("step " + step).isIn(done ? List.of(kept) : List.of(ALL, kept));
-                    assertThat(disk.exists(Segment.name(0) + ".quarantined")).isEqualTo(evidence && found.equals(kept));
+                    assertThat(disk.exists(Segment.name(0) + ".quarantined"))
+                            .isEqualTo(quarantines && found.equals(kept));
                 }
             }
         }

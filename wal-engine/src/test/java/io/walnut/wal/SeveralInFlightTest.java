@@ -20,13 +20,13 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Durable writes that come to the disk in another order than that of the log. */
+/** Durable writes that reach the disk out of order. */
 @Timeout(60)
 class SeveralInFlightTest {
     private final FaultyStorage disk = new FaultyStorage();
     private final Gates storage = new Gates(disk);
 
-    /** Holds durable writes, numbered from 0, back until they are let go or fail. */
+    /** Blocks durable writes, numbered from 0, until they are released or fail. */
     private static final class Gates extends ForwardingStorage {
         private final AtomicInteger writes = new AtomicInteger();
         private final Map<Integer, CompletableFuture<Void>> gates = new ConcurrentHashMap<>();
@@ -95,7 +95,7 @@ class SeveralInFlightTest {
     }
 
     @Test
-    void whatIsDurableAdvancesInTheOrderOfTheLog() throws Exception {
+    void theDurableLsnAdvancesInLogOrder() throws Exception {
         List<CompletableFuture<Long>> appends = new java.util.ArrayList<>();
         Wal wal = Wal.open(storage, Logs.threads());
         CompletableFuture<Void> gate = twoBeforeOne(wal, appends);
@@ -112,20 +112,24 @@ class SeveralInFlightTest {
         wal.close();
     }
 
-    /** A header says that all before it is durable: while something is in flight no segment is begun, however old the last is. */
+    /**
+     * A header proves that all before it is durable, so no segment is begun while a write is in flight, however old the last
+     * one is.
+     */
     @Test
-    void aSegmentThatGetsOldJustNowIsNotLeftWhileSomethingIsOnItsWayToIt() throws Exception {
+    void aSegmentDoesNotRollByAgeWhileAWriteIsInFlight() throws Exception {
         List<CompletableFuture<Long>> appends = new java.util.ArrayList<>();
-        AtomicInteger looks = new AtomicInteger(Integer.MIN_VALUE);
+        AtomicInteger clockReads = new AtomicInteger(Integer.MIN_VALUE);
         Duration age = Duration.ofHours(1);
-        WalOptions options =
-                Logs.inline().withSegmentAge(age).withNanoClock(() -> looks.getAndIncrement() > 0 ? age.toNanos() : 0);
+        WalOptions options = Logs.inline()
+                .withSegmentAge(age)
+                .withNanoClock(() -> clockReads.getAndIncrement() > 0 ? age.toNanos() : 0);
         Wal wal = Wal.open(storage, options);
         wal.append(Logs.batch("0"));
         CompletableFuture<Void> gate = storage.hold(1);
         appends.add(append(wal, "1"));
         Logs.await("1 is under way", () -> storage.writes.get() == 2);
-        looks.set(0); // at the first look it is young still
+        clockReads.set(0); // it is still young at the first check
         appends.add(append(wal, "2"));
         Logs.await("2 is on the disk", () -> wal.stats().writes() == 2);
         gate.complete(null);
@@ -142,7 +146,7 @@ class SeveralInFlightTest {
     }
 
     @Test
-    void whatStandsBehindAHoleNeverComesBackToLife() throws Exception {
+    void recordsAfterAHoleNeverReappear() throws Exception {
         List<CompletableFuture<Long>> appends = new java.util.ArrayList<>();
         Wal wal = Wal.open(storage, Logs.threads());
         CompletableFuture<Void> gate = twoBeforeOne(wal, appends);
@@ -162,7 +166,7 @@ class SeveralInFlightTest {
     }
 
     @Test
-    void aWriteThatFailsTakesThoseBehindItWithIt() throws Exception {
+    void aFailedWriteFailsTheLaterOnes() throws Exception {
         List<CompletableFuture<Long>> appends = new java.util.ArrayList<>();
         Wal wal = Wal.open(storage, Logs.threads());
         CompletableFuture<Void> gate = twoBeforeOne(wal, appends);

@@ -17,7 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Everything at once on a real directory, for some seconds: nobody waits for ever, and what is acknowledged is there. */
+/**
+ * Runs all operations at once on a real directory for some seconds. No thread hangs, and every acknowledged record is there.
+ */
 @Tag("full")
 class StressTest {
     private static final long RUN_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -39,7 +41,7 @@ class StressTest {
 
     @ParameterizedTest
     @MethodSource("options")
-    void nobodyWaitsForEver(WalOptions options) throws Exception {
+    void noThreadHangs(WalOptions options) throws Exception {
         Wal wal = Wal.open(directory, options);
         List<CompletableFuture<Void>> workers = new ArrayList<>();
         AtomicLong acknowledged = new AtomicLong();

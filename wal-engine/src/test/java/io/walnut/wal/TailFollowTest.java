@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;
 
-/** Who follows the end of a log gets from memory what was written just now. */
+/** A cursor that follows the end of a log reads recently written records from memory. */
 class TailFollowTest {
     private final CountingStorage storage = new CountingStorage();
 
@@ -59,7 +59,7 @@ class TailFollowTest {
     }
 
     @Test
-    void whatIsTruncatedAndWrittenAnewIsTheNew() throws Exception {
+    void recordsAppendedAfterATruncationReplaceTheOldOnes() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.inline());
                 TailCursor tail = wal.tail(0)) {
             wal.append(Logs.batch("0"));
@@ -76,9 +76,9 @@ class TailFollowTest {
         }
     }
 
-    /** Nobody sees what is not durable, although it is in memory already. */
+    /** A record that is not durable is not visible, although it is in memory already. */
     @Test
-    void whatIsNotWrittenYetIsNotSeen() throws Exception {
+    void unwrittenRecordsAreNotVisible() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.inline());
                 TailCursor tail = wal.tail(0)) {
             wal.append(Logs.batch("0"));

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Who waits for records is told when none can come any more. */
+/** A tail that waits for records fails when no more can come. */
 @Timeout(30)
 class TailOfPoisonedLogTest {
     private static final Duration FOREVER = Duration.ofSeconds(Long.MAX_VALUE);

@@ -104,9 +104,9 @@ class TailRecoveryTest {
     }
 
     @Test
-    void whatNothingVouchesForIsCopiedAndNoFrameIsWrittenOver() throws Exception {
+    void framesNotKnownToBeDurableAreCopiedAndNoneIsOverwritten() throws Exception {
         TailScan frames = scan();
-        assertThat(frames.vouchedLsn()).isEqualTo(4);
+        assertThat(frames.knownDurableLsn()).isEqualTo(4);
         FaultyStorage storage = FaultyStorage.of(files);
         Wal.open(storage, Logs.inline());
 

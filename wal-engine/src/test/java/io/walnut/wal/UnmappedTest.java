@@ -30,7 +30,7 @@ class UnmappedTest {
     private final NoMappings storage = new NoMappings(disk);
     private final List<String> written = new ArrayList<>();
 
-    /** Maps nothing while it is told so. */
+    /** Refuses to map files on demand. */
     private static final class NoMappings extends ForwardingStorage {
         private boolean refuses;
         private int refused;

@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A page of a mapped segment that the disk does not give back; a file that was cut behind the log's back stands in for it. */
+/** An unreadable page of a mapped segment, simulated by truncating the file from outside. */
 class UnreadablePageTest {
     @Test
     void isAnIoFailureOfTheReadAndOfNothingElse(@TempDir Path directory) throws Exception {

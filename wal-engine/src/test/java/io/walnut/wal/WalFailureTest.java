@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** A change of the segments that fails: before the manifest is replaced the log is as it was, after that nobody knows. */
+/** A change of the segments fails. Before the manifest is replaced the log is unchanged; after that the outcome is unknown. */
 class WalFailureTest {
     private static final Path TARGET = Path.of("/target");
     private static final Path FOREIGN = Path.of("/foreign/segment");
@@ -108,7 +108,7 @@ class WalFailureTest {
 
     @ParameterizedTest
     @MethodSource("changes")
-    void aManifestWhoseFateIsUnknownPoisons(Change change) throws Exception {
+    void aManifestUpdateOfUnknownOutcomePoisons(Change change) throws Exception {
         storage.refuse((_, kind, name) -> {
             if (kind == Kind.RENAME && name.startsWith("MANIFEST.tmp")) {
                 throw new IOException("planted");
@@ -164,7 +164,7 @@ class WalFailureTest {
     }
 
     @Test
-    void aCheckpointThatFailsTakesItsLinksBack() throws Exception {
+    void aFailedCheckpointRemovesItsLinks() throws Exception {
         int[] links = {0};
         storage.refuse((_, kind, _) -> {
             if (kind == Kind.LINK && ++links[0] == 3) {

@@ -60,11 +60,11 @@ class WalListenerTest {
     @ParameterizedTest
     @EnumSource
     void mayAppend(BackgroundWork work) throws Exception {
-        List<Long> heard = Collections.synchronizedList(new ArrayList<>());
+        List<Long> reported = Collections.synchronizedList(new ArrayList<>());
         try (Wal wal = Wal.open(storage, options(work))) {
             wal.addDurableListener(listener(
                     lsn -> {
-                        heard.add(lsn);
+                        reported.add(lsn);
                         if (lsn < 5) {
                             unchecked(wal, "by the listener");
                         }
@@ -73,12 +73,12 @@ class WalListenerTest {
             assertThat(wal.append(Logs.batch("by the caller"))).isZero();
             assertThat(wal.endLsn()).isEqualTo(5);
         }
-        assertThat(heard).containsExactly(1L, 2L, 3L, 4L, 5L);
+        assertThat(reported).containsExactly(1L, 2L, 3L, 4L, 5L);
     }
 
     @Test
     @SuppressWarnings("NullAway") // that is what is tried
-    void nobodyIsNoListener() throws Exception {
+    void aNullListenerIsRefused() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.inline())) {
             assertThatThrownBy(() -> wal.addDurableListener(null)).isInstanceOf(NullPointerException.class);
         }
@@ -86,34 +86,34 @@ class WalListenerTest {
 
     @Test
     void thatThrowsDoesNotStopTheLog() throws Exception {
-        CountDownLatch heard = new CountDownLatch(3);
+        CountDownLatch reported = new CountDownLatch(3);
         try (Wal wal = Wal.open(storage, Logs.threads())) {
             wal.addDurableListener(listener(
                     lsn -> {
                         throw new IllegalStateException("planted");
                     },
                     cause -> {}));
-            wal.addDurableListener(listener(lsn -> heard.countDown(), cause -> {}));
+            wal.addDurableListener(listener(lsn -> reported.countDown(), cause -> {}));
             for (int i = 0; i < 3; i++) {
                 wal.enqueue(Logs.batch("r" + i));
                 long lsn = i;
                 Logs.await("the log's own thread has synced", () -> wal.durableLsn() > lsn);
             }
-            assertThat(heard.await(20, TimeUnit.SECONDS)).isTrue();
+            assertThat(reported.await(20, TimeUnit.SECONDS)).isTrue();
             assertThat(wal.append(Logs.batch("more"))).isEqualTo(3);
         }
     }
 
     @Test
-    void hearsInOrderOneCallAtATimeWhoeverSyncs() throws Exception {
-        List<Long> heard = new ArrayList<>();
+    void isCalledInOrderAndOneCallAtATimeFromAnyThread() throws Exception {
+        List<Long> reported = new ArrayList<>();
         AtomicInteger inside = new AtomicInteger();
         AtomicInteger most = new AtomicInteger();
         try (Wal wal = Wal.open(storage, Logs.threads())) {
             wal.addDurableListener(listener(
                     lsn -> {
                         most.accumulateAndGet(inside.incrementAndGet(), Math::max);
-                        heard.add(lsn);
+                        reported.add(lsn);
                         inside.decrementAndGet();
                     },
                     cause -> {}));
@@ -127,26 +127,26 @@ class WalListenerTest {
                 }
             }
         }
-        assertThat(heard).isSorted().doesNotHaveDuplicates().endsWith(400L);
+        assertThat(reported).isSorted().doesNotHaveDuplicates().endsWith(400L);
         assertThat(most).hasValue(1);
     }
 
     @ParameterizedTest
     @EnumSource
-    void hearsOnceOfThePoisonHoldingNothing(BackgroundWork work) throws Exception {
-        List<String> heard = Collections.synchronizedList(new ArrayList<>());
+    void isNotifiedOnceOfPoisoningWithoutLocksHeld(BackgroundWork work) throws Exception {
+        List<String> reported = Collections.synchronizedList(new ArrayList<>());
         AtomicBoolean free = new AtomicBoolean();
         Wal wal = Wal.open(storage, options(work));
         wal.append(Logs.batch("good"));
-        wal.addDurableListener(listener(lsn -> heard.add("durable"), cause -> {
-            heard.add("poisoned");
+        wal.addDurableListener(listener(lsn -> reported.add("durable"), cause -> {
+            reported.add("poisoned");
             try (ExecutorService other = Executors.newSingleThreadExecutor()) {
                 free.set(other.submit(wal::endLsn).get(10, TimeUnit.SECONDS) == 2);
                 wal.close();
             } catch (WalPoisonedException e) {
-                heard.add("closed");
+                reported.add("closed");
             } catch (Exception e) {
-                heard.add(e.toString());
+                reported.add(e.toString());
             }
         }));
         storage.refuse((_, kind, name) -> {
@@ -157,7 +157,7 @@ class WalListenerTest {
         assertThatThrownBy(() -> wal.append(Logs.batch("bad"))).isInstanceOf(WalPoisonedException.class);
         assertThatThrownBy(() -> wal.append(Logs.batch("bad"))).isInstanceOf(WalException.class);
         wal.close();
-        assertThat(heard).containsExactly("poisoned", "closed");
+        assertThat(reported).containsExactly("poisoned", "closed");
         assertThat(free).isTrue();
     }
 

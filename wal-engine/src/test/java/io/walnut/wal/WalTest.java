@@ -79,7 +79,7 @@ class WalTest {
     }
 
     @Test
-    void listenersHearOfWhatWasOnlyEnqueued() throws Exception {
+    void listenersAreNotifiedOfEnqueuedRecords() throws Exception {
         CountDownLatch durable = new CountDownLatch(1);
         try (Wal wal = Wal.open(directory, SMALL)) {
             wal.addDurableListener(new DurableListener() {
@@ -241,7 +241,7 @@ class WalTest {
 
     @Test
     @Tag("full")
-    void aDirectoryThatCannotBeMadeIsToldWithItsReason() {
+    void aDirectoryThatCannotBeCreatedIsReportedWithItsReason() {
         Path system = Path.of("/proc");
         Path within = system.resolve("walnut");
         assumeThat(Files.isDirectory(system)).isTrue();

@@ -20,7 +20,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The log's own thread, with several durable writes on their way that end in any order. */
+/** The sync thread, with several durable writes in flight that complete in any order. */
 @Timeout(60)
 class WritePipelineTest {
     private static final int WRITES = 4;
@@ -111,13 +111,13 @@ class WritePipelineTest {
     }
 
     @Test
-    void severalAreOnTheirWayAtOnceAndAreToldInOrder() throws Exception {
-        List<Long> told = Collections.synchronizedList(new ArrayList<>());
+    void severalWritesAreInFlightAndAreReportedInOrder() throws Exception {
+        List<Long> reported = Collections.synchronizedList(new ArrayList<>());
         try (Wal wal = Wal.open(storage, options())) {
             wal.addDurableListener(new DurableListener() {
                 @Override
                 public void onDurable(long durableLsn) {
-                    told.add(durableLsn);
+                    reported.add(durableLsn);
                 }
 
                 @Override
@@ -130,13 +130,13 @@ class WritePipelineTest {
             assertThat(mostInFlight).hasValue(WRITES);
             assertThat(Logs.contents(wal)).hasSize(WRITES + 1);
         }
-        assertThat(told).isSorted().last().isEqualTo(WRITES + 1L);
+        assertThat(reported).isSorted().last().isEqualTo(WRITES + 1L);
         assertThat(Logs.contents(Wal.open(FaultyStorage.of(disk.contents()), Logs.inline())))
                 .containsExactly(payload(0), payload(1), payload(2), payload(3), payload(4));
     }
 
     @Test
-    void oneThatFailsTakesThoseBehindItWithIt() throws Exception {
+    void aFailedWriteFailsTheLaterOnes() throws Exception {
         failing = 2;
         Wal wal = Wal.open(storage, options());
         List<CompletableFuture<Long>> appends = appendAll(wal);
@@ -150,9 +150,9 @@ class WritePipelineTest {
                 .startsWith(payload(0));
     }
 
-    /** Nobody else would end the writes in flight of the thread that the listener runs in. */
+    /** No other thread can complete the writes in flight of the thread that the listener runs in. */
     @Test
-    void aListenerMayAppendAndRollWhileOthersAreOnTheirWay() throws Exception {
+    void aListenerMayAppendAndRollWhileWritesAreInFlight() throws Exception {
         CompletableFuture<Long> byListener = new CompletableFuture<>();
         try (Wal wal = Wal.open(storage, options())) {
             wal.addDurableListener(new DurableListener() {
@@ -181,8 +181,8 @@ class WritePipelineTest {
 
     /** The directory may be opened again after that. */
     @Test
-    void nothingIsOnItsWayWhenAListenerHasClosedThePoisonedLog() throws Exception {
-        secondEndFails = true; // the first may be alone on its way
+    void noWriteIsInFlightAfterAListenerHasClosedThePoisonedLog() throws Exception {
+        secondEndFails = true; // the first may be in flight alone
         CompletableFuture<Integer> leftWhenClosed = new CompletableFuture<>();
         Wal wal = Wal.open(storage, options());
         wal.addDurableListener(new DurableListener() {

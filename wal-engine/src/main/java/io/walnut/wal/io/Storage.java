@@ -32,7 +32,7 @@ public interface Storage extends AutoCloseable {
         return true;
     }
 
-    /** Deletes a file. Readers that have it open can go on reading it. Fails if the file does not exist. */
+    /** Deletes a file. Readers that have it open can continue reading it. Fails if the file does not exist. */
     void delete(String name) throws IOException;
 
     /** Renames a file atomically, replacing the target if it exists. */

@@ -69,7 +69,7 @@ public final class CompactionByKey implements CompactionFilter {
      * @param keyed number of records with a key
      * @param keepsDeletes whether a record hidden by a delete could reappear if the delete were removed
      */
-    private record Survey(long keyed, boolean keepsDeletes) {}
+    private record FirstPass(long keyed, boolean keepsDeletes) {}
 
     /**
      * Creates a filter for a log, which is read twice for this. The filter remembers as many different keys as fit into a
@@ -82,16 +82,16 @@ public final class CompactionByKey implements CompactionFilter {
      */
     public static CompactionByKey of(Wal wal, Duration keepDeletes, long nowMs) throws IOException {
         long start = wal.startLsn();
-        Survey survey = survey(wal, start);
-        long most = Math.min(MAX_KEYS, Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / BYTES_PER_KEY);
-        int maxKeys = (int) Math.max(1, Math.min(survey.keyed, most));
-        CompactionByKey filter = new CompactionByKey(wal, start, keepDeletes, nowMs, !survey.keepsDeletes, maxKeys);
+        FirstPass firstPass = firstPass(wal, start);
+        long limit = Math.min(MAX_KEYS, Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / BYTES_PER_KEY);
+        int maxKeys = (int) Math.max(1, Math.min(firstPass.keyed, limit));
+        CompactionByKey filter = new CompactionByKey(wal, start, keepDeletes, nowMs, !firstPass.keepsDeletes, maxKeys);
         filter.learn();
         return filter;
     }
 
     /** Decodes all records, so that a log with other contents is refused before anything is removed from it. */
-    private static Survey survey(Wal wal, long fromLsn) throws IOException {
+    private static FirstPass firstPass(Wal wal, long fromLsn) throws IOException {
         BatchView batch = new BatchView();
         long keyed = 0;
         boolean several = false;
@@ -112,7 +112,7 @@ public final class CompactionByKey implements CompactionFilter {
                 }
             }
         }
-        return new Survey(keyed, several || lost[0]);
+        return new FirstPass(keyed, several || lost[0]);
     }
 
     private void learn() throws IOException {
@@ -126,7 +126,7 @@ public final class CompactionByKey implements CompactionFilter {
                 }
             }
         } catch (MalformedRecordException e) {
-            throw new IOException(e); // unexpected, because survey() has decoded all records
+            throw new IOException(e); // unexpected, because firstPass() has decoded all records
         }
     }
 

@@ -56,7 +56,7 @@ public final class ManifestRebuild {
     }
 
     /**
-     * Replaces the manifest, and keeps the old one as evidence. Durable on return.
+     * Replaces the manifest, and keeps the old one for inspection. Durable on return.
      *
      * @throws WalCorruptException unless the files form exactly one log; nothing has changed then
      */
@@ -87,7 +87,8 @@ public final class ManifestRebuild {
             Found file = files.get(i);
             long base = file.header.baseLsn();
             if (file.endLsn < 0) {
-                // The next open judges the tail. It would delete a file that is out of order or has another's header.
+                // The next open classifies the tail. It would delete a file that is out of order or has another's
+                // header.
                 for (int k = i; k < files.size(); k++) {
                     Found tail = files.get(k);
                     require(

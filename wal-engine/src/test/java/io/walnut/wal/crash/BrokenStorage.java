@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** A storage that makes a log look as if it had a bug: what the harness is there to find. */
+/** A storage that makes a log behave as if it had a bug, to show that the harness finds it. */
 final class BrokenStorage extends ForwardingStorage {
     enum Bug {
         /** No file is synced. */

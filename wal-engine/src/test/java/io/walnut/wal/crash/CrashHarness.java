@@ -9,8 +9,8 @@ import java.util.Random;
 import java.util.function.UnaryOperator;
 
 /**
- * Crashes a scenario at every operation that changes the storage, recovers what the disk may then hold, and says what is wrong.
- * The log may see the storage through a wrapper, which is how the harness is shown to find what it is there to find.
+ * Crashes a scenario at every operation that changes the storage, recovers each state that the disk may then have, and reports
+ * violations. A wrapper around the storage can plant a bug, to show that the harness finds it.
  */
 final class CrashHarness {
     private static final int IMAGES_PER_CRASH = 16;
@@ -35,7 +35,7 @@ final class CrashHarness {
         return crashes;
     }
 
-    /** What was wrong, each with what repeats it; empty is good. */
+    /** The violations, each with the way to repeat it. */
     List<String> violations() {
         return check.violations();
     }

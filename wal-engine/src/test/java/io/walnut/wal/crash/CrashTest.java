@@ -26,13 +26,13 @@ class CrashTest {
     }
 
     @Test
-    void norWithSeveralWritesUnderWayThatComeToTheDiskInAnyOrder() throws Exception {
+    void theSameHoldsWithSeveralWritesInFlightInAnyOrder() throws Exception {
         crashInFlight(IMAGES_IN_EVERY_BUILD / 2);
     }
 
     @Test
     @Tag("slow")
-    void norInAMillionImages() throws Exception {
+    void theSameHoldsInAMillionImages() throws Exception {
         crash(IMAGES_IN_THE_SLOW_PROFILE / 2);
         crashInFlight(IMAGES_IN_THE_SLOW_PROFILE / 2);
     }

@@ -43,7 +43,7 @@ class DamageTest {
     }
 
     private static void examine(DamagedFile file, int step) throws Exception {
-        Damage damage = new Damage(file.make(), UnaryOperator.identity());
+        DamageHarness damage = new DamageHarness(file.make(), UnaryOperator.identity());
         long start = System.nanoTime();
         damage.flip(step);
         damage.zero(SECTOR);
@@ -56,7 +56,7 @@ class DamageTest {
 
     @Test
     void theHarnessFindsALogThatCutsWhereItShouldRefuse() throws Exception {
-        Damage damage = new Damage(DamagedFile.ACTIVE.make(), CutsAtTheFirstBadFrame::new);
+        DamageHarness damage = new DamageHarness(DamagedFile.ACTIVE.make(), CutsAtTheFirstBadFrame::new);
         damage.zero(SECTOR);
         assertThat(damage.violations()).isNotEmpty();
     }

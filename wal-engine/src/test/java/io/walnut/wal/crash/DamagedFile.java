@@ -5,7 +5,7 @@ import io.walnut.wal.Checkpoint;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalOptions;
-import io.walnut.wal.crash.Damage.Outcome;
+import io.walnut.wal.crash.DamageHarness.Outcome;
 import io.walnut.wal.internal.format.CleanMarker;
 import io.walnut.wal.internal.format.Manifest;
 import io.walnut.wal.internal.segment.Segment;
@@ -22,8 +22,8 @@ import java.util.Objects;
 import java.util.UUID;
 
 /**
- * One of each kind of file that a log has, in a directory in which it is what it is, and what an open has to say when it is
- * damaged: part by part of the file, written down before it is tried.
+ * One file of each kind that a log has, in a directory where it has that role, with the expected result of an open for damage
+ * in each part of the file.
  */
 enum DamagedFile {
     /** Listed in the manifest, of a log that was closed in order. */
@@ -77,7 +77,7 @@ enum DamagedFile {
             return active(new Log(1).write(1).write(2, 3), 0);
         }
     },
-    /** The same when there was no room to make the next one ahead, so that no later file speaks for this one. */
+    /** The same when there was no space to prepare the next one, so that no later file proves anything about this one. */
     ACTIVE_AND_LAST {
         @Override
         Example make() throws WalException {
@@ -171,7 +171,7 @@ enum DamagedFile {
         Example make() throws WalException {
             Log log = new Log(0).write(1, 2).write(3).write(4).roll();
             Map<String, byte[]> before = log.files();
-            LogModel whole = log.acknowledged;
+            ExpectedLog whole = log.acknowledged;
             before.forEach(log::put);
             log.compact().acknowledged = whole;
             return log.example(COMPACTED_ID, 2 * BLOCK + 4 * ROW_BYTES + FOOTER_BYTES)
@@ -291,7 +291,7 @@ enum DamagedFile {
             Map<String, byte[]> files,
             String damaged,
             byte[] original,
-            LogModel acknowledged,
+            ExpectedLog acknowledged,
             int spareBlocks,
             List<Part> parts,
             List<Part> cutParts,
@@ -339,14 +339,14 @@ enum DamagedFile {
         final FaultyStorage storage;
         final Wal wal;
         final int spareBlocks;
-        LogModel acknowledged;
+        ExpectedLog acknowledged;
         final Map<String, byte[]> replaced = new HashMap<>();
 
         Log(int spareBlocks) throws WalException {
-            this(new FaultyStorage(), spareBlocks, LogModel.empty());
+            this(new FaultyStorage(), spareBlocks, ExpectedLog.empty());
         }
 
-        Log(FaultyStorage storage, int spareBlocks, LogModel holds) throws WalException {
+        Log(FaultyStorage storage, int spareBlocks, ExpectedLog holds) throws WalException {
             this.storage = storage;
             this.spareBlocks = spareBlocks;
             this.acknowledged = holds;
@@ -356,8 +356,8 @@ enum DamagedFile {
         /** One write, each record a frame of a sector. */
         Log write(int... records) throws WalException {
             for (int i = 0; i < records.length; i++) {
-                var entry = new LogModel.Entry(records[i], records[i] + "x".repeat(LARGE_RECORD - 1));
-                List<LogModel.Entry> batch = List.of(new LogModel.Entry(
+                var entry = new ExpectedLog.Entry(records[i], records[i] + "x".repeat(LARGE_RECORD - 1));
+                List<ExpectedLog.Entry> batch = List.of(new ExpectedLog.Entry(
                         records[i], entry.payload().substring(0, LARGE_RECORD - (records[i] > 9 ? 1 : 0))));
                 acknowledged = acknowledged.with(batch);
                 if (i < records.length - 1) {

@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Each sync of a segment fails in scenarios of each mix, on a system that keeps what was not synced in its memory and takes it for
- * synced. The process ends and opens the log again: what it then says that the log holds must be there after a power cut, and
- * what had been acknowledged must be there whenever the power fails meanwhile. {@code -Dwalnut.seed=N} takes other scenarios.
+ * Each sync of a segment fails, in scenarios of each mix, on a system that then keeps the unsynced pages in memory and
+ * considers them clean. The process ends and opens the log again. The records that it then finds must survive a power cut, and
+ * acknowledged records must survive a power cut at any moment. {@code -Dwalnut.seed=N} selects other scenarios.
  */
 @ExtendWith(QuietLog.class)
 @Tag("full")
@@ -32,10 +32,10 @@ class FailedSyncTest {
     private static final int IMAGES = 8;
 
     /** What a process left behind in which a sync failed; null where there were not so many. The machine is up. */
-    private record Left(FaultyStorage storage, Set<LogModel> allowed) {}
+    private record Left(FaultyStorage storage, Set<ExpectedLog> allowed) {}
 
     @Test
-    void whatARecoveryFindsIsOnTheDiskWhenItIsDone() throws Exception {
+    void recoveredRecordsAreOnTheDiskWhenRecoveryEnds() throws Exception {
         int failed = 0;
         for (long seed = FIRST_SEED; seed < FIRST_SEED + SCENARIOS; seed++) {
             Left left;
@@ -91,12 +91,12 @@ class FailedSyncTest {
     }
 
     private static void assertThatWhatIsFoundStays(String where, Left left) throws WalException {
-        LogModel found = Scenario.contents(Wal.open(left.storage(), Scenario.options()));
+        ExpectedLog found = Scenario.contents(Wal.open(left.storage(), Scenario.options()));
         assertThat(found).as(where).isIn(left.allowed());
         assertThatPowerCutsLeave(where, left.storage(), Set.of(found));
     }
 
-    private static void assertThatPowerCutsLeave(String where, FaultyStorage storage, Set<LogModel> allowed)
+    private static void assertThatPowerCutsLeave(String where, FaultyStorage storage, Set<ExpectedLog> allowed)
             throws WalException {
         List<Map<String, byte[]>> images = storage.crashImages().choose(IMAGES, new Random(where.hashCode()));
         for (Map<String, byte[]> image : images) {

@@ -8,8 +8,8 @@ import io.walnut.wal.WalException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalPoisonedException;
 import io.walnut.wal.WalStorageFullException;
+import io.walnut.wal.crash.ExpectedLog.Entry;
 import io.walnut.wal.crash.FailingStorage.Operation;
-import io.walnut.wal.crash.LogModel.Entry;
 import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.QuietLog;
@@ -36,9 +36,9 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
- * Every operation of the storage fails, by every error, at every moment, at each of its occurrences there, once and for good; the
- * outcome is the one that the table of docs/internals/failing-io.md has. Whatever it is, what was acknowledged is there when the log is opened
- * again; and a log that says that it works on does.
+ * Every operation of the storage fails with every error, at every moment and at each of its occurrences, once and permanently.
+ * The outcome must be the one in the table of docs/internals/failing-io.md. In every case, acknowledged records are there when
+ * the log is opened again, and a log that claims to be usable is.
  */
 @ExtendWith(QuietLog.class)
 @Tag("full")
@@ -183,7 +183,7 @@ class FailingIoMatrixTest {
 
             @Override
             void act(Trial trial) throws WalException {
-                trial.change(new LogModel(9, List.of()), () -> trial.wal().reset(9));
+                trial.change(new ExpectedLog(9, List.of()), () -> trial.wal().reset(9));
             }
         },
         ROLL("roll") {
@@ -277,8 +277,8 @@ class FailingIoMatrixTest {
         FaultyStorage disk;
         FailingStorage storage;
         private @Nullable Wal wal; // null: not open
-        LogModel model = LogModel.empty();
-        LogModel underWay = model;
+        ExpectedLog model = ExpectedLog.empty();
+        ExpectedLog underWay = model;
         List<Path> checkpoint = List.of();
         private int serial;
 
@@ -324,13 +324,13 @@ class FailingIoMatrixTest {
             }
         }
 
-        void change(LogModel after, Change change) throws WalException {
+        void change(ExpectedLog after, Change change) throws WalException {
             underWay = after;
             change.run();
             model = after;
         }
 
-        Set<LogModel> allowed() {
+        Set<ExpectedLog> allowed() {
             return new LinkedHashSet<>(List.of(model, underWay));
         }
     }
@@ -373,7 +373,7 @@ class FailingIoMatrixTest {
                 } catch (WalException | InterruptedException e) {
                     thrown = e;
                 }
-                Thread.interrupted(); // who was interrupted is told so; the next one was not
+                Thread.interrupted(); // the interrupted thread keeps its flag; the next one was not interrupted
                 if (!trial.storage.failed()) {
                     break;
                 }
@@ -397,9 +397,9 @@ class FailingIoMatrixTest {
     }
 
     private static void checkAfter(Trial trial, Moment moment, @Nullable Exception thrown) throws Exception {
-        // Who is told that nothing was done relies on it; only where the log is poisoned is it open.
+        // A caller may rely on "nothing was done". The outcome is unknown only if the log is poisoned.
         boolean open = thrown instanceof WalPoisonedException;
-        Set<LogModel> allowed = open ? trial.allowed() : Set.of(trial.model);
+        Set<ExpectedLog> allowed = open ? trial.allowed() : Set.of(trial.model);
         for (Map<String, byte[]> image : trial.disk.crashImages().choose(IMAGES, new Random(1))) {
             assertThat(reopened(image)).as("killed").isIn(allowed);
         }
@@ -412,13 +412,13 @@ class FailingIoMatrixTest {
             assertThat(reopened(trial.disk.contents())).as("closed").isIn(allowed);
             return;
         }
-        LogModel now = Scenario.contents(trial.wal());
+        ExpectedLog now = Scenario.contents(trial.wal());
         assertThat(now).as("works on").isIn(allowed);
         trial.model = now;
         try {
             trial.append(1);
         } catch (WalPoisonedException e) {
-            // A failure in the background, after the record was durable, is told to the next who appends.
+            // A background failure after the record was durable is reported to the next append.
             assertThat(thrown).isNull();
             assertThat(moment).isEqualTo(Moment.FILL);
             return;
@@ -437,7 +437,7 @@ class FailingIoMatrixTest {
         }
     }
 
-    private static LogModel reopened(Map<String, byte[]> files) throws WalException {
+    private static ExpectedLog reopened(Map<String, byte[]> files) throws WalException {
         return Scenario.contents(Wal.open(FaultyStorage.of(files), DamagedFile.options(0)));
     }
 

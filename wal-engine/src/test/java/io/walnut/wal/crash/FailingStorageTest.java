@@ -28,10 +28,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Each kind of operation of the storage fails at each of its occurrences in scenarios of each mix, once and for good, with an
- * error and with a full disk. The log says so by a type of its own or heals; what it had acknowledged is there when it is opened again, closed
- * before or not; and where it says that nothing was done and that it works on, it does. {@code -Dwalnut.seed=N} takes other
- * scenarios.
+ * Each kind of storage operation fails at each of its occurrences in scenarios of each mix, once and permanently, with an error
+ * and with a full disk. The log throws one of its own exceptions or recovers. Acknowledged records are there when it is opened
+ * again, whether it was closed or not, and a log that claims to be unchanged and usable is. {@code -Dwalnut.seed=N} selects
+ * other scenarios.
  */
 @ExtendWith(QuietLog.class)
 @Tag("full")
@@ -103,7 +103,7 @@ class FailingStorageTest {
         }
         assertThat(thrown instanceof WalCorruptException).as(cell).isFalse(); // what cannot be read is not wrong
         outcomes.merge(thrown == null ? "healed" : thrown.getClass().getSimpleName(), 1, Integer::sum);
-        Set<LogModel> allowed = scenario.allowed();
+        Set<ExpectedLog> allowed = scenario.allowed();
         for (Map<String, byte[]> image : disk.crashImages().choose(IMAGES, new Random(occurrence))) {
             check(cell + ", killed", image, allowed);
         }
@@ -112,7 +112,7 @@ class FailingStorageTest {
         return true;
     }
 
-    private static void check(String cell, Map<String, byte[]> files, Set<LogModel> allowed) {
+    private static void check(String cell, Map<String, byte[]> files, Set<ExpectedLog> allowed) {
         try {
             assertThat(Scenario.contents(Wal.open(FaultyStorage.of(files), Scenario.options())))
                     .as(cell)
@@ -127,7 +127,7 @@ class FailingStorageTest {
             @Nullable Wal wal,
             boolean lasting,
             @Nullable WalException thrown,
-            Set<LogModel> allowed,
+            Set<ExpectedLog> allowed,
             FaultyStorage disk) {
         if (wal == null) {
             return;
@@ -136,14 +136,14 @@ class FailingStorageTest {
             check(cell + ", closed", disk.contents(), allowed);
             return;
         }
-        Set<LogModel> expected = allowed;
-        LogModel.Entry entry = new LogModel.Entry(7, "after");
+        Set<ExpectedLog> expected = allowed;
+        ExpectedLog.Entry entry = new ExpectedLog.Entry(7, "after");
         if (!lasting && (thrown instanceof WalIoException || thrown instanceof WalStorageFullException)) {
             try {
-                LogModel before = Scenario.contents(wal);
+                ExpectedLog before = Scenario.contents(wal);
                 assertThat(before).as(cell).isIn(allowed);
                 wal.append(Scenario.encode(List.of(entry)));
-                LogModel after = before.with(List.of(entry));
+                ExpectedLog after = before.with(List.of(entry));
                 assertThat(Scenario.contents(wal)).as(cell).isEqualTo(after);
                 wal.close();
                 expected = Set.of(after);

@@ -13,12 +13,12 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Threads that are let run until none can go on: each is at rest, waits for another one, or is held, until somebody lets it go.
- * Used by one thread.
+ * Runs threads until none can continue: each is idle, waits for another one, or is held until the test releases it. Used by one
+ * thread.
  */
 final class HeldThreads {
     private static final long DEADLINE_NANOS = TimeUnit.SECONDS.toNanos(20);
-    private static final long STILL_NANOS = 300_000; // who was woken may look asleep for a moment
+    private static final long STILL_NANOS = 300_000; // a thread that was woken may appear to sleep for a moment
 
     /** What a thread does. */
     interface Task {
@@ -126,7 +126,7 @@ final class HeldThreads {
         }
     }
 
-    /** Lets one of those that are held go, when there is one. */
+    /** Releases one of the held threads, if there is one. */
     void letAnyGo(Random random) {
         int held = held();
         if (held > 0) {
@@ -135,7 +135,7 @@ final class HeldThreads {
         settle();
     }
 
-    /** Lets one that is held go, counted from the one that is held longest; with an error when one is given. */
+    /** Releases one held thread, counted from the one that was held longest, with an error if one is given. */
     void letGo(int ordinal, @Nullable IOException planted) {
         Worker worker = workers.stream()
                 .filter(each -> each.heldSince != 0)
@@ -149,7 +149,7 @@ final class HeldThreads {
         LockSupport.unpark(worker.thread);
     }
 
-    /** Waits until no thread can go on. */
+    /** Waits until no thread can continue. */
     void settle() {
         long deadline = System.nanoTime() + DEADLINE_NANOS;
         long moved = System.nanoTime();
@@ -168,7 +168,7 @@ final class HeldThreads {
         }
     }
 
-    /** Lets them go, one after the other, until something has come about. */
+    /** Releases the held threads one after the other until a condition holds. */
     void letGoUntil(String what, Random random, BooleanSupplier reached) {
         long deadline = System.nanoTime() + DEADLINE_NANOS;
         while (!reached.getAsBoolean()) {

@@ -3,7 +3,7 @@ package io.walnut.wal.crash;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalPoisonedException;
-import io.walnut.wal.crash.LogModel.Entry;
+import io.walnut.wal.crash.ExpectedLog.Entry;
 import io.walnut.wal.io.FaultyStorage;
 import io.walnut.wal.io.FaultyStorage.Kind;
 import java.io.IOException;
@@ -16,10 +16,10 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Several durable writes of a log under way at once, by as many threads, which this lets run one at a time: a write stays under
- * way until it is picked, in any order, to come to the disk or to fail. Before each operation on the storage, and whenever all
- * stand still, it is noted what the disk may hold if the power fails then, and what is allowed to be found. The same seed makes
- * the same choices.
+ * Keeps several durable writes of a log in flight, each in its own thread, and runs the threads one at a time. A write stays in
+ * flight until it is picked, in any order, to complete or to fail. Before each storage operation, and whenever all threads are
+ * blocked, the scenario records what the disk may hold after a power cut and which logs may be recovered from it. The same seed
+ * makes the same choices.
  */
 final class InFlightScenario {
     private static final int APPENDERS = 7;
@@ -27,7 +27,7 @@ final class InFlightScenario {
     private static final int IMAGES_PER_MOMENT = 12;
 
     /** What a disk may hold at one moment, and the logs that may be found on it. */
-    record Moment(String what, List<Map<String, byte[]>> images, Set<LogModel> allowed, int inFlight) {}
+    record Moment(String what, List<Map<String, byte[]>> images, Set<ExpectedLog> allowed, int inFlight) {}
 
     private static final int MAX_RECORD_BYTES = 3_900; // three of them are a batch that is not too large
 
@@ -37,12 +37,12 @@ final class InFlightScenario {
     private final HeldThreads threads = new HeldThreads(APPENDERS + 1);
     private final List<Moment> moments = new ArrayList<>(); // guarded by the storage's lock
     private final List<Append> given = new ArrayList<>(); // have their LSNs, and no change of the segments came since
-    private LogModel base = LogModel.empty(); // what is there before them, acknowledged
-    private volatile Set<LogModel> changed = Set.of(); // what a change that is under way makes of it
+    private ExpectedLog base = ExpectedLog.empty(); // what is there before them, acknowledged
+    private volatile Set<ExpectedLog> changed = Set.of(); // what a change that is under way makes of it
     private boolean poisoned;
     private int serial;
 
-    /** A batch on its way. */
+    /** A batch in flight. */
     private static final class Append {
         final List<Entry> entries;
         volatile boolean acknowledged;
@@ -94,13 +94,13 @@ final class InFlightScenario {
         }
     }
 
-    private Set<LogModel> allowed() {
-        Set<LogModel> states = new LinkedHashSet<>(changed);
+    private Set<ExpectedLog> allowed() {
+        Set<ExpectedLog> states = new LinkedHashSet<>(changed);
         int acknowledged = 0;
         for (int i = 0; i < given.size(); i++) {
             acknowledged = given.get(i).acknowledged ? i + 1 : acknowledged; // and so is all before it
         }
-        LogModel state = base;
+        ExpectedLog state = base;
         for (int i = 0; i <= given.size(); i++) {
             if (i >= acknowledged) {
                 states.add(state);
@@ -151,7 +151,7 @@ final class InFlightScenario {
             }
         });
         threads.settle();
-        // One that waits for room has no LSN yet, and another one might overtake it.
+        // A batch that waits for space has no LSN yet, and another one might overtake it.
         threads.letGoUntil("an append has its LSN", random, () -> wal.endLsn() > lsn || append.failed);
     }
 
@@ -171,8 +171,8 @@ final class InFlightScenario {
 
     /** It waits for all that is under way, which comes to the disk in any order. */
     private void change(Wal wal) throws Exception {
-        LogModel whole = whole();
-        LogModel after;
+        ExpectedLog whole = whole();
+        ExpectedLog after;
         Change change;
         long lsn = whole.startLsn() + random.nextInt(whole.records().size() + 1);
         switch (random.nextInt(6)) {
@@ -188,7 +188,7 @@ final class InFlightScenario {
                 };
             }
             case 3 -> {
-                after = new LogModel(lsn, List.of()); // LSNs are taken back
+                after = new ExpectedLog(lsn, List.of()); // LSNs are taken back
                 change = () -> wal.reset(after.startLsn());
             }
             default -> {
@@ -217,8 +217,8 @@ final class InFlightScenario {
         }
     }
 
-    private LogModel whole() {
-        LogModel state = base;
+    private ExpectedLog whole() {
+        ExpectedLog state = base;
         for (Append append : given) {
             state = state.with(append.entries);
         }
@@ -252,7 +252,7 @@ final class InFlightScenario {
                 throw e;
             }
         }
-        LogModel left = Scenario.contents(Wal.open(FaultyStorage.of(disk.contents()), Scenario.options()));
+        ExpectedLog left = Scenario.contents(Wal.open(FaultyStorage.of(disk.contents()), Scenario.options()));
         if (!allowed().contains(left)) {
             throw new AssertionError("closed with " + left + ", allowed " + allowed());
         }

@@ -32,8 +32,8 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 /**
- * Crashes of a log with its real threads: before every operation on the storage it is noted what a disk may hold then and what
- * was acknowledged by then, and the log goes on. The images are recovered afterwards. Threads make no two runs alike.
+ * Crashes of a log with its real threads. Before every storage operation, the test records what the disk may hold and what was
+ * acknowledged, and the log continues. The images are recovered afterwards. The threads make every run different.
  */
 class LiveCrashTest {
     private static final long SEED = Long.getLong("walnut.seed", 1);
@@ -44,7 +44,7 @@ class LiveCrashTest {
     private static final int IMAGES_PER_MOMENT = 2;
     private static final long DEADLINE_SECONDS = 60;
 
-    /** What a disk may hold at one moment, and what is promised by then. */
+    /** What a disk may hold at one moment, and what was acknowledged by then. */
     private record Moment<P>(String operation, List<Map<String, byte[]>> images, P promised) {}
 
     /** Notes a moment before every operation that changes the storage. */
@@ -89,7 +89,7 @@ class LiveCrashTest {
                 return Map.copyOf(acknowledged);
             }
         });
-        LogModel whole;
+        ExpectedLog whole;
         try (Wal wal =
                 Wal.open(new SlowSync(storage, SYNC), Scenario.options().withBackgroundWork(BackgroundWork.THREADS))) {
             try (ExecutorService pool = Executors.newFixedThreadPool(THREADS)) {
@@ -150,10 +150,10 @@ class LiveCrashTest {
         }
     }
 
-    private static void checkThreads(String moment, LogModel found, Map<Key, Long> acknowledged) {
+    private static void checkThreads(String moment, ExpectedLog found, Map<Key, Long> acknowledged) {
         Map<Key, Long> batches = new HashMap<>();
         int[] next = new int[THREADS];
-        List<LogModel.Entry> records = found.records();
+        List<ExpectedLog.Entry> records = found.records();
         for (int at = 0; at < records.size(); ) {
             Piece first = Piece.of(records.get(at).payload());
             assertThat(first.index())
@@ -185,25 +185,25 @@ class LiveCrashTest {
     private static void truncate(long lsn) throws Exception {
         FaultyStorage storage = new FaultyStorage();
         CountDownLatch gate = new CountDownLatch(1);
-        LogModel[] states = {LogModel.empty(), LogModel.empty()
+        ExpectedLog[] states = {ExpectedLog.empty(), ExpectedLog.empty()
         }; // before and behind what is under way, guarded by itself
-        List<Moment<Set<LogModel>>> moments = moments(storage, () -> {
+        List<Moment<Set<ExpectedLog>>> moments = moments(storage, () -> {
             synchronized (states) {
                 return new HashSet<>(List.of(states));
             }
         });
         Wal wal = Wal.open(new GatedSeal(storage, gate), Scenario.options().withBackgroundWork(BackgroundWork.THREADS));
-        LogModel model = LogModel.empty();
+        ExpectedLog model = ExpectedLog.empty();
         for (int i = 0; i < RECORDS; i++) {
-            List<LogModel.Entry> batch = List.of(new LogModel.Entry(i, "record " + i));
-            LogModel with = model.with(batch);
+            List<ExpectedLog.Entry> batch = List.of(new ExpectedLog.Entry(i, "record " + i));
+            ExpectedLog with = model.with(batch);
             set(states, model, with);
             wal.append(Scenario.encode(batch));
             set(states, with, with);
             model = with;
         }
         assertThat(wal.stats().segments() - wal.stats().sealedSegments()).isEqualTo(2);
-        LogModel cut = model.truncatedAfter(lsn);
+        ExpectedLog cut = model.truncatedAfter(lsn);
         set(states, model, cut);
         try (ExecutorService pool = Executors.newSingleThreadExecutor()) {
             Future<?> truncation = pool.submit(() -> {
@@ -214,13 +214,13 @@ class LiveCrashTest {
             truncation.get(DEADLINE_SECONDS, TimeUnit.SECONDS);
         }
         set(states, cut, cut);
-        LogModel after = cut.with(List.of(new LogModel.Entry(99, "after")));
+        ExpectedLog after = cut.with(List.of(new ExpectedLog.Entry(99, "after")));
         set(states, cut, after);
-        assertThat(wal.append(Scenario.encode(List.of(new LogModel.Entry(99, "after")))))
+        assertThat(wal.append(Scenario.encode(List.of(new ExpectedLog.Entry(99, "after")))))
                 .isEqualTo(lsn + 1);
         set(states, after, after);
         wal.close();
-        for (Moment<Set<LogModel>> moment : moments) {
+        for (Moment<Set<ExpectedLog>> moment : moments) {
             for (Map<String, byte[]> image : moment.images()) {
                 assertThat(recover(image, moment.operation()))
                         .as("cut after %d, crash before %s", lsn, moment.operation())
@@ -229,14 +229,14 @@ class LiveCrashTest {
         }
     }
 
-    private static void set(LogModel[] states, LogModel before, LogModel behind) {
+    private static void set(ExpectedLog[] states, ExpectedLog before, ExpectedLog behind) {
         synchronized (states) {
             states[0] = before;
             states[1] = behind;
         }
     }
 
-    private static LogModel recover(Map<String, byte[]> image, String moment) {
+    private static ExpectedLog recover(Map<String, byte[]> image, String moment) {
         try {
             return Scenario.contents(Wal.open(FaultyStorage.of(image), Scenario.options()));
         } catch (WalException e) {

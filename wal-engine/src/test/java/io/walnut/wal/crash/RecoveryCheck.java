@@ -39,7 +39,7 @@ final class RecoveryCheck {
         return images;
     }
 
-    /** What was wrong, each with what repeats it; empty is good. */
+    /** The violations, each with the way to repeat it. */
     List<String> violations() {
         return violations;
     }
@@ -49,10 +49,10 @@ final class RecoveryCheck {
     }
 
     /** One image; {@code trace} are the operations that led to it. */
-    void check(Map<String, byte[]> image, Set<LogModel> allowed, String where, List<String> trace, Random random) {
+    void check(Map<String, byte[]> image, Set<ExpectedLog> allowed, String where, List<String> trace, Random random) {
         images++;
         FaultyStorage disk = FaultyStorage.of(image);
-        LogModel found;
+        ExpectedLog found;
         boolean tornBetweenFrames;
         long operations;
         try {
@@ -83,7 +83,8 @@ final class RecoveryCheck {
     }
 
     /** The recovered log is used, truncated, and crashes again: what recovery left must be as good as what a log writes. */
-    private void crashAgainLater(FaultyStorage disk, LogModel found, String where, List<String> trace, Random random) {
+    private void crashAgainLater(
+            FaultyStorage disk, ExpectedLog found, String where, List<String> trace, Random random) {
         FaultyStorage again = FaultyStorage.of(disk.contents());
         again.crashAt(1 + random.nextInt(OPERATIONS_OF_THE_SECOND));
         Scenario.Mix mix = random.nextBoolean() ? Scenario.Mix.GENERAL : Scenario.Mix.COMPACTIONS;
@@ -99,7 +100,7 @@ final class RecoveryCheck {
         for (Map<String, byte[]> image : again.crashImages().choose(1, random)) {
             images++;
             try {
-                LogModel now = Scenario.contents(Wal.open(FaultyStorage.of(image), Scenario.options()));
+                ExpectedLog now = Scenario.contents(Wal.open(FaultyStorage.of(image), Scenario.options()));
                 if (!second.allowed().contains(now)) {
                     violation(where, "after a second crash " + now + ", allowed " + second.allowed(), again.trace());
                 }
@@ -122,7 +123,7 @@ final class RecoveryCheck {
     private void crashTheRecovery(
             Map<String, byte[]> image,
             long operations,
-            LogModel found,
+            ExpectedLog found,
             String where,
             List<String> trace,
             Random random) {
@@ -154,10 +155,10 @@ final class RecoveryCheck {
         return storage;
     }
 
-    private void recover(Map<String, byte[]> image, LogModel found, String where, List<String> trace) {
+    private void recover(Map<String, byte[]> image, ExpectedLog found, String where, List<String> trace) {
         images++;
         try {
-            LogModel again = Scenario.contents(Wal.open(FaultyStorage.of(image), Scenario.options()));
+            ExpectedLog again = Scenario.contents(Wal.open(FaultyStorage.of(image), Scenario.options()));
             if (!again.equals(found)) {
                 violation(where, "recovered " + found + ", and after another crash " + again, trace);
             }
@@ -166,13 +167,13 @@ final class RecoveryCheck {
         }
     }
 
-    private void appendAfter(FaultyStorage disk, LogModel found, String where, List<String> trace) {
-        LogModel.Entry entry = new LogModel.Entry(7, "after");
-        LogModel expected = found.with(List.of(entry));
+    private void appendAfter(FaultyStorage disk, ExpectedLog found, String where, List<String> trace) {
+        ExpectedLog.Entry entry = new ExpectedLog.Entry(7, "after");
+        ExpectedLog expected = found.with(List.of(entry));
         try {
             Wal wal = Wal.open(FaultyStorage.of(disk.contents()), Scenario.options());
             long lsn = wal.append(Scenario.encode(List.of(entry)));
-            LogModel now = Scenario.contents(wal);
+            ExpectedLog now = Scenario.contents(wal);
             if (lsn != found.endLsn() || !now.equals(expected)) {
                 violation(where, "an append after recovery gave LSN " + lsn + " and " + now, trace);
             }

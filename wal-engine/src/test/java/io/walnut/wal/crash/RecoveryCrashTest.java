@@ -14,10 +14,10 @@ import org.junit.jupiter.api.Test;
 class RecoveryCrashTest {
     private static final int IMAGES = 64;
 
-    /** The file of a copy that came not even to its first byte is no proof that somebody cut it. */
+    /** An empty file of an unfinished copy is no proof that it was truncated from outside. */
     @Test
-    void theFileThatACrashedRecoveryBeganDoesNotStandInTheWayOfTheNext() throws Exception {
-        LogModel written = LogModel.empty().with(List.of(new LogModel.Entry(1, "one")));
+    void aFileLeftByACrashedRecoveryDoesNotBlockTheNext() throws Exception {
+        ExpectedLog written = ExpectedLog.empty().with(List.of(new ExpectedLog.Entry(1, "one")));
         FaultyStorage storage = new FaultyStorage();
         Wal.open(storage, Scenario.options()).append(Scenario.encode(written.records()));
         Map<String, byte[]> files = storage.contents();

@@ -173,7 +173,7 @@ class RecoveryTableTest {
                     "tail segment that ends in a good trailer, with further frames between those of the trailer and the trailer itself",
                     "",
                     2,
-                    files -> sealVouched(files, SEGMENT_BYTES),
+                    files -> sealDurablePart(files, SEGMENT_BYTES),
                     0,
                     Verdict.WHOLE,
                     2),
@@ -181,7 +181,7 @@ class RecoveryTableTest {
                     "tail segment that ends in a good trailer, with further frames between those of the trailer and the trailer itself",
                     "it was cut there",
                     2,
-                    files -> sealVouched(files, 2 * SEGMENT_BYTES),
+                    files -> sealDurablePart(files, 2 * SEGMENT_BYTES),
                     0,
                     Verdict.WHOLE,
                     2),
@@ -190,7 +190,7 @@ class RecoveryTableTest {
                     "which are no longer good",
                     2,
                     files -> {
-                        sealVouched(files, 2 * SEGMENT_BYTES);
+                        sealDurablePart(files, 2 * SEGMENT_BYTES);
                         flip(files, SEALED, 2 * BLOCK + 50);
                     },
                     0,
@@ -402,8 +402,8 @@ class RecoveryTableTest {
             report = ((WalCorruptException) refused).report().orElseThrow();
         } else {
             Wal wal = Wal.open(storage, options(LOG));
-            LogModel found = Scenario.contents(wal);
-            assertThat(found).isEqualTo(new LogModel(0, entries(row.records())));
+            ExpectedLog found = Scenario.contents(wal);
+            assertThat(found).isEqualTo(new ExpectedLog(0, entries(row.records())));
             assertThat(wal.append(Scenario.encode(entries(1)))).isEqualTo(row.records());
             report = wal.recoveryReport();
         }
@@ -428,16 +428,16 @@ class RecoveryTableTest {
     private static Map<String, byte[]> log(UUID id, int batches) throws IOException {
         FaultyStorage storage = new FaultyStorage();
         Wal wal = Wal.open(storage, options(id));
-        for (LogModel.Entry entry : entries(batches)) {
+        for (ExpectedLog.Entry entry : entries(batches)) {
             wal.append(Scenario.encode(List.of(entry)));
         }
         return storage.contents();
     }
 
-    private static List<LogModel.Entry> entries(int count) {
-        List<LogModel.Entry> entries = new ArrayList<>();
+    private static List<ExpectedLog.Entry> entries(int count) {
+        List<ExpectedLog.Entry> entries = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            entries.add(new LogModel.Entry(i, "record " + i));
+            entries.add(new ExpectedLog.Entry(i, "record " + i));
         }
         return entries;
     }
@@ -485,7 +485,7 @@ class RecoveryTableTest {
     }
 
     /** As a recovery leaves it that crashed when it had sealed what was known to be durable, before it had copied the rest. */
-    private static void sealVouched(Map<String, byte[]> files, int madeBytes) throws Exception {
+    private static void sealDurablePart(Map<String, byte[]> files, int madeBytes) throws Exception {
         ByteBuffer frames = ByteBuffer.wrap(bytes(files, SEALED), 0, SEGMENT_BYTES);
         int salt = SegmentHeader.read(frames.slice(0, BLOCK).order(ByteOrder.LITTLE_ENDIAN))
                 .salt();

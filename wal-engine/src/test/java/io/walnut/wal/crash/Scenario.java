@@ -40,7 +40,7 @@ final class Scenario {
     enum Mix {
         /** Everything but checkpoints, each append durable on return. */
         GENERAL,
-        /** Checkpoints, and adoptions of earlier ones. */
+        /** Appends that are synced only on request, so that several writes of a file wait for one sync. */
         CHECKPOINTS,
         /** Several batches in most writes, so that a torn one may end between two frames. */
         GROUPS,
@@ -55,25 +55,25 @@ final class Scenario {
     }
 
     /** What a checkpoint made, and all records that its files hold from the first one's base on. */
-    private record Image(List<Path> files, long baseLsn, List<LogModel.Entry> records) {}
+    private record Image(List<Path> files, long baseLsn, List<ExpectedLog.Entry> records) {}
 
     private final Random random;
     private final Mix mix;
-    private final TreeMap<Long, LogModel.Entry> inFiles = new TreeMap<>(); // trimmed ones too: their file may live
+    private final TreeMap<Long, ExpectedLog.Entry> inFiles = new TreeMap<>(); // trimmed ones too: their file may live
     private final List<Image> images = new ArrayList<>();
-    private LogModel acknowledged;
+    private ExpectedLog acknowledged;
     private @Nullable Wal open;
-    private final List<List<LogModel.Entry>> enqueued = new ArrayList<>();
-    private Set<LogModel> underWay = Set.of();
+    private final List<List<ExpectedLog.Entry>> enqueued = new ArrayList<>();
+    private Set<ExpectedLog> underWay = Set.of();
     private int serial;
     private int checkpoints;
 
     Scenario(long seed) {
-        this(seed, Mix.of(seed), LogModel.empty());
+        this(seed, Mix.of(seed), ExpectedLog.empty());
     }
 
     /** Goes on with a log that holds {@code found}. */
-    Scenario(long seed, Mix mix, LogModel found) {
+    Scenario(long seed, Mix mix, ExpectedLog found) {
         this.random = new Random(seed);
         this.mix = mix;
         this.acknowledged = found;
@@ -94,18 +94,18 @@ final class Scenario {
     }
 
     /** What a recovery may find when the crash comes now. */
-    Set<LogModel> allowed() {
-        Set<LogModel> states = new LinkedHashSet<>(underWay);
-        LogModel state = acknowledged;
+    Set<ExpectedLog> allowed() {
+        Set<ExpectedLog> states = new LinkedHashSet<>(underWay);
+        ExpectedLog state = acknowledged;
         states.add(state);
-        for (List<LogModel.Entry> batch : enqueued) {
+        for (List<ExpectedLog.Entry> batch : enqueued) {
             state = state.with(batch);
             states.add(state);
         }
         return states;
     }
 
-    LogModel acknowledged() {
+    ExpectedLog acknowledged() {
         return acknowledged;
     }
 
@@ -192,27 +192,27 @@ final class Scenario {
 
     /** Of what is good: that becomes another file, too. */
     private void repair(Wal wal) throws WalException {
-        LogModel whole = whole();
+        ExpectedLog whole = whole();
         if (!whole.records().isEmpty()) {
             long lsn = whole.startLsn() + random.nextInt(whole.records().size());
             wal.repair(new LsnRange(lsn, lsn + 1 + random.nextInt(5)), new FaultyStorage());
         }
     }
 
-    private void give(List<LogModel.Entry> batch) {
+    private void give(List<ExpectedLog.Entry> batch) {
         long lsn = whole().endLsn();
-        for (LogModel.Entry entry : batch) {
+        for (ExpectedLog.Entry entry : batch) {
             inFiles.put(lsn++, entry);
         }
         enqueued.add(batch);
     }
 
-    private void enqueue(Wal wal, List<LogModel.Entry> batch) throws WalException {
+    private void enqueue(Wal wal, List<ExpectedLog.Entry> batch) throws WalException {
         give(batch);
         wal.enqueue(encode(batch));
     }
 
-    private void append(Wal wal, List<LogModel.Entry> batch) throws WalException {
+    private void append(Wal wal, List<ExpectedLog.Entry> batch) throws WalException {
         long expected = whole().endLsn();
         give(batch);
         long lsn = wal.append(encode(batch));
@@ -249,7 +249,7 @@ final class Scenario {
         }
         Image image = images.get(random.nextInt(images.size()));
         int count = 1 + random.nextInt(image.records().size());
-        LogModel adopted = new LogModel(image.baseLsn(), image.records().subList(0, count));
+        ExpectedLog adopted = new ExpectedLog(image.baseLsn(), image.records().subList(0, count));
         underWay = Set.of(adopted);
         wal.adopt(image.files(), adopted.endLsn());
         acknowledged = adopted;
@@ -269,7 +269,7 @@ final class Scenario {
     }
 
     private void truncate(Wal wal) throws WalException {
-        LogModel whole = whole();
+        ExpectedLog whole = whole();
         if (whole.records().isEmpty()) {
             return;
         }
@@ -277,12 +277,12 @@ final class Scenario {
         if (lsn < whole.startLsn()) {
             return;
         }
-        LogModel cut = whole.truncatedAfter(lsn);
+        ExpectedLog cut = whole.truncatedAfter(lsn);
         // What was only enqueued may be written before the cut, or may go with it.
-        Set<LogModel> states = new LinkedHashSet<>();
+        Set<ExpectedLog> states = new LinkedHashSet<>();
         states.add(cut);
-        LogModel state = acknowledged;
-        for (List<LogModel.Entry> batch : enqueued) {
+        ExpectedLog state = acknowledged;
+        for (List<ExpectedLog.Entry> batch : enqueued) {
             state = state.with(batch);
             states.add(state);
         }
@@ -301,7 +301,7 @@ final class Scenario {
         }
         long lsn =
                 acknowledged.startLsn() + random.nextInt(acknowledged.records().size() + 1);
-        LogModel trimmed = acknowledged.trimmedBefore(lsn);
+        ExpectedLog trimmed = acknowledged.trimmedBefore(lsn);
         underWay = Set.of(trimmed);
         wal.trimBefore(lsn);
         acknowledged = trimmed;
@@ -309,7 +309,7 @@ final class Scenario {
     }
 
     private void reset(Wal wal, long nextLsn) throws WalException {
-        LogModel empty = new LogModel(nextLsn, List.of());
+        ExpectedLog empty = new ExpectedLog(nextLsn, List.of());
         underWay = Set.of(empty);
         wal.reset(empty.startLsn());
         inFiles.clear();
@@ -323,11 +323,11 @@ final class Scenario {
         wal.roll();
         settle();
         int without = random.nextInt(3);
-        Predicate<LogModel.Entry> keeps = entry -> entry.isGone() || keeps(entry.tag(), without);
+        Predicate<ExpectedLog.Entry> keeps = entry -> entry.isGone() || keeps(entry.tag(), without);
         underWay = acknowledged.compactions(keeps);
         compact(wal, without);
         acknowledged = acknowledged.compacted(keeps, acknowledged.endLsn());
-        inFiles.replaceAll((lsn, entry) -> keeps.test(entry) ? entry : LogModel.Entry.GONE);
+        inFiles.replaceAll((lsn, entry) -> keeps.test(entry) ? entry : ExpectedLog.Entry.GONE);
         underWay = Set.of();
     }
 
@@ -348,9 +348,9 @@ final class Scenario {
         settle();
     }
 
-    private LogModel whole() {
-        LogModel state = acknowledged;
-        for (List<LogModel.Entry> batch : enqueued) {
+    private ExpectedLog whole() {
+        ExpectedLog state = acknowledged;
+        for (List<ExpectedLog.Entry> batch : enqueued) {
             state = state.with(batch);
         }
         return state;
@@ -362,19 +362,19 @@ final class Scenario {
         enqueued.clear();
     }
 
-    private List<LogModel.Entry> batch() {
-        var batch = new ArrayList<LogModel.Entry>();
+    private List<ExpectedLog.Entry> batch() {
+        var batch = new ArrayList<ExpectedLog.Entry>();
         int count = 1 + random.nextInt(4);
         for (int i = 0; i < count; i++) {
             int size = random.nextInt(mix == Mix.GROUPS ? 3 : 10) == 0 ? random.nextInt(2500) : random.nextInt(60);
-            batch.add(new LogModel.Entry(random.nextLong(), serial++ + ":" + "x".repeat(size)));
+            batch.add(new ExpectedLog.Entry(random.nextLong(), serial++ + ":" + "x".repeat(size)));
         }
         return batch;
     }
 
-    static Batch encode(List<LogModel.Entry> entries) {
+    static Batch encode(List<ExpectedLog.Entry> entries) {
         Batch batch = null;
-        for (LogModel.Entry entry : entries) {
+        for (ExpectedLog.Entry entry : entries) {
             ByteBuffer payload = ByteBuffer.wrap(entry.payload().getBytes(StandardCharsets.UTF_8));
             batch = batch == null ? Batch.of(entry.tag(), payload) : batch.add(entry.tag(), payload);
         }
@@ -382,14 +382,14 @@ final class Scenario {
     }
 
     /** What the log holds. */
-    static LogModel contents(Wal wal) throws WalException {
-        var records = new ArrayList<LogModel.Entry>();
+    static ExpectedLog contents(Wal wal) throws WalException {
+        var records = new ArrayList<ExpectedLog.Entry>();
         try (Cursor cursor = wal.cursorOverGaps(wal.startLsn(), gap -> {
             if (gap.kind() != Gap.Kind.COMPACTED || gap.lsns().from() != wal.startLsn() + records.size()) {
                 throw new AssertionError(gap + ", wanted LSN " + (wal.startLsn() + records.size()));
             }
             for (long lsn = gap.lsns().from(); lsn < gap.lsns().to(); lsn++) {
-                records.add(LogModel.Entry.GONE);
+                records.add(ExpectedLog.Entry.GONE);
             }
         })) {
             while (cursor.next()) {
@@ -398,12 +398,12 @@ final class Scenario {
                 if (record.lsn() != expected) {
                     throw new AssertionError("cursor gave LSN " + record.lsn() + ", wanted " + expected);
                 }
-                records.add(new LogModel.Entry(
+                records.add(new ExpectedLog.Entry(
                         record.tag(),
                         StandardCharsets.UTF_8.decode(record.payload()).toString()));
             }
         }
-        LogModel found = new LogModel(wal.startLsn(), records);
+        ExpectedLog found = new ExpectedLog(wal.startLsn(), records);
         if (found.endLsn() != wal.endLsn()) {
             throw new AssertionError("cursor ended at " + found.endLsn() + ", the log says " + wal.endLsn());
         }

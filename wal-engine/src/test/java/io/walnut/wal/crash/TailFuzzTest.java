@@ -48,10 +48,11 @@ class TailFuzzTest {
         FaultyStorage storage = FaultyStorage.of(files);
         try {
             Wal wal = Wal.open(storage, DamagedFile.options(1));
-            LogModel found = Scenario.contents(wal);
+            ExpectedLog found = Scenario.contents(wal);
             wal.append(Batch.of(7, ByteBuffer.wrap(new byte[] {9})));
             wal.close();
-            LogModel again = Scenario.contents(Wal.open(FaultyStorage.of(storage.contents()), DamagedFile.options(1)));
+            ExpectedLog again =
+                    Scenario.contents(Wal.open(FaultyStorage.of(storage.contents()), DamagedFile.options(1)));
             if (!again.truncatedAfter(found.endLsn() - 1).equals(found) || again.endLsn() != found.endLsn() + 1) {
                 throw new AssertionError("found " + found + ", then " + again);
             }

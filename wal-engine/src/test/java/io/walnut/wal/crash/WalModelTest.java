@@ -86,20 +86,21 @@ class WalModelTest {
         private final boolean sync;
         private final List<String> steps = new ArrayList<>();
         private final List<Image> images = new ArrayList<>();
-        private final TreeMap<Long, LogModel.Entry> inFiles = new TreeMap<>();
+        private final TreeMap<Long, ExpectedLog.Entry> inFiles = new TreeMap<>();
         private final TreeSet<Long> batchEnds = new TreeSet<>();
         private final List<Cursor> cursors = new ArrayList<>();
         private FaultyStorage storage = new FaultyStorage();
         private @Nullable Wal open;
-        private LogModel model = LogModel.empty();
+        private ExpectedLog model = ExpectedLog.empty();
         private long promised; // every LSN below was said to be durable
-        private Set<LogModel> underWay = Set.of();
-        private final TreeMap<Long, LogModel.Entry> takenOut = new TreeMap<>(); // an older cursor may still give them
+        private Set<ExpectedLog> underWay = Set.of();
+        private final TreeMap<Long, ExpectedLog.Entry> takenOut =
+                new TreeMap<>(); // an older cursor may still give them
         private int serial;
         private int crashes;
         private int checkpoints;
 
-        private record Image(List<Path> files, long baseLsn, List<LogModel.Entry> records) {}
+        private record Image(List<Path> files, long baseLsn, List<ExpectedLog.Entry> records) {}
 
         Round(long seed) {
             random = new Random(seed);
@@ -206,7 +207,7 @@ class WalModelTest {
             return next;
         }
 
-        private LogModel.Entry entry(long lsn) {
+        private ExpectedLog.Entry entry(long lsn) {
             return model.records().get((int) (lsn - model.startLsn()));
         }
 
@@ -214,16 +215,16 @@ class WalModelTest {
             same(record, lsn, entry(lsn));
         }
 
-        private static void same(WalRecord record, long lsn, LogModel.Entry expected) {
+        private static void same(WalRecord record, long lsn, ExpectedLog.Entry expected) {
             assertThat(record.lsn()).isEqualTo(lsn);
             assertThat(record.tag()).isEqualTo(expected.tag());
             assertThat(StandardCharsets.UTF_8.decode(record.payload()).toString())
                     .isEqualTo(expected.payload());
         }
 
-        private List<LogModel.Entry> batch() {
+        private List<ExpectedLog.Entry> batch() {
             int budget = MAX_BATCH_BYTES;
-            List<LogModel.Entry> batch = new ArrayList<>();
+            List<ExpectedLog.Entry> batch = new ArrayList<>();
             int count = random.nextInt(8) == 0 ? 1 + random.nextInt(40) : 1 + random.nextInt(4);
             for (int i = 0; i < count; i++) {
                 int size = random.nextInt(12) == 0 ? random.nextInt(7000) : random.nextInt(80);
@@ -232,13 +233,13 @@ class WalModelTest {
                 if (budget < 0) {
                     break;
                 }
-                batch.add(new LogModel.Entry(random.nextLong(), payload));
+                batch.add(new ExpectedLog.Entry(random.nextLong(), payload));
             }
             return batch;
         }
 
-        private void give(List<LogModel.Entry> batch) {
-            for (LogModel.Entry entry : batch) {
+        private void give(List<ExpectedLog.Entry> batch) {
+            for (ExpectedLog.Entry entry : batch) {
                 inFiles.put(model.endLsn() + inFiles.tailMap(model.endLsn()).size(), entry);
             }
             model = model.with(batch);
@@ -247,7 +248,7 @@ class WalModelTest {
 
         private void append() throws Exception {
             long expected = model.endLsn();
-            List<LogModel.Entry> batch = batch();
+            List<ExpectedLog.Entry> batch = batch();
             step("append " + batch.size() + " at " + expected);
             give(batch);
             assertThat(wal().append(Scenario.encode(batch))).isEqualTo(expected);
@@ -258,7 +259,7 @@ class WalModelTest {
 
         private void enqueue() throws Exception {
             long expected = model.endLsn();
-            List<LogModel.Entry> batch = batch();
+            List<ExpectedLog.Entry> batch = batch();
             step("enqueue " + batch.size() + " at " + expected);
             give(batch);
             assertThat(wal().enqueue(Scenario.encode(batch))).isEqualTo(expected);
@@ -355,7 +356,7 @@ class WalModelTest {
                 refuses(WalTrimmedException.class, () -> wal().truncateAfter(lsn));
                 return;
             }
-            LogModel cut = model.truncatedAfter(lsn);
+            ExpectedLog cut = model.truncatedAfter(lsn);
             underWay = Set.of(cut);
             wal().truncateAfter(lsn);
             become(cut);
@@ -370,7 +371,7 @@ class WalModelTest {
                 refuses(WalRangeException.class, () -> wal().trimBefore(lsn));
                 return;
             }
-            LogModel trimmed = model.trimmedBefore(lsn);
+            ExpectedLog trimmed = model.trimmedBefore(lsn);
             underWay = Set.of(trimmed);
             wal().trimBefore(lsn);
             become(trimmed);
@@ -382,7 +383,7 @@ class WalModelTest {
             wal().roll();
             promised = model.endLsn();
             int without = random.nextInt(3);
-            Predicate<LogModel.Entry> keeps = entry -> entry.isGone() || Scenario.keeps(entry.tag(), without);
+            Predicate<ExpectedLog.Entry> keeps = entry -> entry.isGone() || Scenario.keeps(entry.tag(), without);
             underWay = model.compactions(keeps);
             Scenario.compact(wal(), without);
             for (long lsn = model.startLsn(); lsn < model.endLsn(); lsn++) {
@@ -391,11 +392,11 @@ class WalModelTest {
                 }
             }
             become(model.compacted(keeps, model.endLsn()));
-            inFiles.replaceAll((lsn, entry) -> keeps.test(entry) ? entry : LogModel.Entry.GONE);
+            inFiles.replaceAll((lsn, entry) -> keeps.test(entry) ? entry : ExpectedLog.Entry.GONE);
         }
 
         private void reset() throws Exception {
-            LogModel empty = new LogModel(anyLsn() + (random.nextBoolean() ? 100 : 0), List.of());
+            ExpectedLog empty = new ExpectedLog(anyLsn() + (random.nextBoolean() ? 100 : 0), List.of());
             step("reset to " + empty.startLsn());
             underWay = Set.of(empty);
             wal().reset(empty.startLsn());
@@ -405,7 +406,7 @@ class WalModelTest {
         }
 
         /** A change of the whole log is done, and durable. */
-        private void become(LogModel now) {
+        private void become(ExpectedLog now) {
             model = now;
             underWay = Set.of();
             promised = now.endLsn();
@@ -439,7 +440,8 @@ class WalModelTest {
             }
             Image image = images.get(random.nextInt(images.size()));
             int count = 1 + random.nextInt(image.records().size());
-            LogModel adopted = new LogModel(image.baseLsn(), image.records().subList(0, count));
+            ExpectedLog adopted =
+                    new ExpectedLog(image.baseLsn(), image.records().subList(0, count));
             step("adopt " + adopted);
             underWay = Set.of(adopted);
             wal().adopt(image.files(), adopted.endLsn());
@@ -493,8 +495,8 @@ class WalModelTest {
             contents();
         }
 
-        private Set<LogModel> allowed() {
-            Set<LogModel> states = new LinkedHashSet<>(underWay);
+        private Set<ExpectedLog> allowed() {
+            Set<ExpectedLog> states = new LinkedHashSet<>(underWay);
             for (long end : batchEnds.tailSet(promised)) {
                 states.add(model.truncatedAfter(end - 1));
             }
@@ -515,7 +517,7 @@ class WalModelTest {
                     + storage.trace().getLast());
             storage = disk;
             open = Wal.open(storage, options);
-            LogModel found = Scenario.contents(wal());
+            ExpectedLog found = Scenario.contents(wal());
             assertThat(found).isIn(allowed());
             become(found);
             inFiles.clear();

@@ -23,7 +23,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 
-/** A process with few descriptors, mappings or addresses left, and a log of many segments. Prints a line a step; ends with 0 when all is well. */
+/**
+ * A process with few descriptors, mappings or addresses left, and a log of many segments. Prints a line per step, and exits
+ * with 0 on success.
+ */
 final class LimitedLog {
     private static final int SEGMENTS = 120;
     private static final int MAPPINGS_LEFT = 60;
@@ -133,7 +136,7 @@ final class LimitedLog {
         }
     }
 
-    /** What failed in the background is tried again by the next who needs it. */
+    /** Work that failed in the background is retried by the next call that needs it. */
     private static long retry(Callable<Long> action) throws Exception {
         for (int attempt = 1; ; attempt++) {
             try {

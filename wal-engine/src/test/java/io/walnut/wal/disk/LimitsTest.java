@@ -21,31 +21,31 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Disks without room, processes without descriptors or mappings. */
+/** Disks without free space, and processes without descriptors or mappings. */
 class LimitsTest {
     private static final int KB = 1024;
 
     @TempDir
     Path scratch;
 
-    /** With so little room that each step of a log's life is the one that finds none, in turn. */
+    /** The free space is varied so that each operation of the log in turn is the one that runs out. */
     @Test
     @Tag("slow")
-    void aDiskThatIsFullAtAnyStepLosesNothingAndAppendsGoOnWhenThereIsRoom() throws Exception {
+    void aFullDiskAtAnyStepLosesNothingAndAppendsResumeWhenSpaceIsFreed() throws Exception {
         Path mountPoint = Files.createDirectories(scratch.resolve("small"));
         int refused = 0;
-        for (int room = 4; room <= 400; room += 4) {
+        for (int freeKb = 4; freeKb <= 400; freeKb += 4) {
             try {
-                LoopDisk.run("mount", "-t", "tmpfs", "-o", "size=600k", "tmpfs", mountPoint.toString());
+                LoopFileSystem.run("mount", "-t", "tmpfs", "-o", "size=600k", "tmpfs", mountPoint.toString());
             } catch (IOException e) {
                 System.out.println("no small disk: " + e.getMessage());
                 org.junit.jupiter.api.Assumptions.abort(e.getMessage());
             }
             try {
-                Path ballast = Files.write(mountPoint.resolve("ballast"), new byte[(600 - room) * KB]);
+                Path ballast = Files.write(mountPoint.resolve("ballast"), new byte[(600 - freeKb) * KB]);
                 refused += live(mountPoint.resolve("log"), ballast);
             } finally {
-                LoopDisk.run("umount", "-l", mountPoint.toString());
+                LoopFileSystem.run("umount", "-l", mountPoint.toString());
             }
         }
         System.out.println("full disks: refused at " + refused + " steps");
@@ -56,7 +56,10 @@ class LimitsTest {
         void run() throws WalException;
     }
 
-    /** Appends, rolls, trims, checkpoints and closes, each again with room when it is refused; how often that was. */
+    /**
+     * Appends, rolls, trims, checkpoints and closes. A refused operation is repeated with free space. Returns the number of
+     * refusals.
+     */
     private static int live(Path directory, Path ballast) throws Exception {
         Wal wal = null;
         int refused = 0;

@@ -72,7 +72,7 @@ class PowerCutTest {
     void everythingAcknowledgedIsThereAfterAPowerCut(String fileSystem, Way way) throws Throwable {
         Random random = new Random(SEED);
         long lines = 0;
-        try (LoopDisk disk = LoopDisk.make(fileSystem, scratch)) {
+        try (LoopFileSystem disk = LoopFileSystem.make(fileSystem, scratch)) {
             Path log = disk.directory().resolve("log");
             checkPossible(way, disk.directory().resolve("probe"));
             for (int cut = 0; cut < CUTS; cut++) {
@@ -97,7 +97,7 @@ class PowerCutTest {
         }
     }
 
-    private long writeAndCut(LoopDisk disk, Path log, Way way, String run, int cutAfter) throws Throwable {
+    private long writeAndCut(LoopFileSystem disk, Path log, Way way, String run, int cutAfter) throws Throwable {
         Process writer = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "--enable-native-access=ALL-UNNAMED",
@@ -118,7 +118,7 @@ class PowerCutTest {
                 note(line.split(" ", -1), run);
                 if (++lines == cutAfter) {
                     cut = true;
-                    disk.cutPower(); // nobody is stopped before: some are just being told
+                    disk.cutPower(); // the writer is not stopped first, so some acknowledgements are in progress
                 }
             }
         } finally {
@@ -165,13 +165,13 @@ class PowerCutTest {
                         checked++;
                     }
                     checkName(found, cursor.lsn(), seen, last);
-                    acknowledged.put(cursor.lsn(), found); // who has read it may rely on it
+                    acknowledged.put(cursor.lsn(), found); // a reader may rely on a record that it has read
                 }
             }
         }
     }
 
-    /** Written by somebody, once, and in the order of its thread. */
+    /** Each record was written by a writer, once, and in the order of its thread. */
     private static void checkName(Expected found, long lsn, Set<String> seen, Map<String, Integer> last) {
         String text = new String(found.payload, StandardCharsets.ISO_8859_1);
         List<String> name = List.of(text.split("/", 4)).subList(0, 3);

@@ -32,7 +32,7 @@ final class PowerCutWriter {
     enum Way {
         PAST_PAGE_CACHE,
         PAGE_CACHE,
-        /** Past it, too, several writes on their way at once: nobody waits for one append before the next. */
+        /** Also bypassing the page cache, with several writes in flight: no append waits for the previous one. */
         IO_URING;
 
         WalOptions options() {
@@ -59,7 +59,7 @@ final class PowerCutWriter {
     /** Arguments: directory, way, name of the run. */
     public static void main(String[] arguments) throws Exception {
         PrintStream out = System.out;
-        System.setOut(System.err); // whoever logs must not speak between
+        System.setOut(System.err); // log output must not get between the lines
         String run = arguments[2];
         Way way = Way.valueOf(arguments[1]);
         Wal wal = Wal.open(Path.of(arguments[0]), way.options());

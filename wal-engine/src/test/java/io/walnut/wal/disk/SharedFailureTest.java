@@ -24,8 +24,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Two durable writes in flight to a file of which the disk takes one half and refuses the other: it stands on a loop device over a file
- * system that is full. Whose bytes are not on the disk must be told so, every time.
+ * Two durable writes are in flight to a file of which the disk accepts one half and refuses the other (a loop device over a
+ * full file system). A write whose bytes are not on the disk must fail every time.
  */
 @Tag("slow")
 class SharedFailureTest {
@@ -43,7 +43,7 @@ class SharedFailureTest {
     }
 
     @Test
-    void norByIoUring() throws Exception {
+    void theSameHoldsWithIoUring() throws Exception {
         onHalfADisk(
                 directory -> BackendSelector.open(directory, true, Backend.IO_URING), SharedFailureTest::byOneThread);
     }
@@ -59,25 +59,25 @@ class SharedFailureTest {
 
     private void onHalfADisk(Opening opening, Writers writers) throws Exception {
         Path small = Files.createDirectory(scratch.resolve("small"));
-        LoopDisk.run("mount", "-t", "tmpfs", "-o", "size=40m", "none", small.toString());
+        LoopFileSystem.run("mount", "-t", "tmpfs", "-o", "size=40m", "none", small.toString());
         // Of a write that the file below takes in part a loop device says that it was done: a block is a page of it,
         // all or nothing.
-        try (LoopDisk disk =
-                LoopDisk.make("ext4", small, "-b", String.valueOf(BLOCK), "-O", "^has_journal", "-E", "nodiscard")) {
+        try (LoopFileSystem disk = LoopFileSystem.make(
+                "ext4", small, "-b", String.valueOf(BLOCK), "-O", "^has_journal", "-E", "nodiscard")) {
             Path file = disk.directory().resolve("a");
-            LoopDisk.run("fallocate", "-l", String.valueOf(2 * HALF * BLOCK), file.toString());
+            LoopFileSystem.run("fallocate", "-l", String.valueOf(2 * HALF * BLOCK), file.toString());
             try (Storage storage = opening.of(disk.directory());
                     StorageFile both = storage.open("a", true)) {
                 for (int i = 0; i < HALF; i++) {
                     both.write(block(i), (long) i * BLOCK);
                 }
                 both.sync();
-                LoopDisk.run("sync");
+                LoopFileSystem.run("sync");
                 fill(small.resolve("filler"));
                 writers.write(storage, both);
             }
         } finally {
-            LoopDisk.run("umount", "-l", small.toString());
+            LoopFileSystem.run("umount", "-l", small.toString());
         }
     }
 

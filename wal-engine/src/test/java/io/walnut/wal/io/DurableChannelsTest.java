@@ -31,7 +31,7 @@ class DurableChannelsTest {
         channels = new DurableChannels(Files.createFile(directory.resolve("a")));
     }
 
-    /** Else the one is told of the other's failure: SharedFailureTest shows it. */
+    /** Otherwise one write could get the other's failure, as SharedFailureTest shows. */
     @Test
     void noTwoWritesInFlightHaveTheSame() throws Exception {
         FileChannel one = channels.take();
@@ -92,7 +92,7 @@ class DurableChannelsTest {
     }
 
     @Test
-    void nobodyWaitsForOneThatDoesNotComeBack() throws Exception {
+    void aWriteDoesNotWaitForAChannelThatWillNotBeReturned() throws Exception {
         FileChannel only = channels.take();
         Files.delete(directory.resolve("a"));
         List<CompletableFuture<FileChannel>> all = List.of(waiting(), waiting());
@@ -120,7 +120,7 @@ class DurableChannelsTest {
     }
 
     @Test
-    void whatIsLentWhenAllAreClosedIsClosedWhenItComesBack() throws Exception {
+    void aBorrowedChannelIsClosedWhenItIsReturnedToAClosedPool() throws Exception {
         FileChannel lent = channels.take();
         channels.close();
         assertThat(lent.isOpen()).isTrue();

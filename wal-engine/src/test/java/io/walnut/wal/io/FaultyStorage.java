@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * after the file's sync alone. Can also refuse operations.
  */
 public final class FaultyStorage implements Storage {
-    /** Thrown by the operation at which the crash was wanted, and by every one after it. An Error, so that nobody handles it. */
+    /** Thrown by the operation that crashes, and by every later one. It is an Error so that the log does not handle it. */
     public static final class Crash extends Error {
         private static final long serialVersionUID = 1L;
 
@@ -83,7 +83,7 @@ public final class FaultyStorage implements Storage {
         record Renamed(String from, String to, Inode inode) implements EntryChange {}
     }
 
-    /** A file: what it holds for whoever reads it now, what the disk surely holds, and the changes between the two. */
+    /** A file: what a read returns now, what the disk certainly holds, and the changes between the two. */
     static final class Inode {
         byte[] current = new byte[0];
         byte[] durable = new byte[0];
@@ -173,7 +173,7 @@ public final class FaultyStorage implements Storage {
         return List.copyOf(trace);
     }
 
-    /** What everybody sees now, as bytes. */
+    /** The bytes that a read returns now. */
     public synchronized Map<String, byte[]> contents() {
         var files = new TreeMap<String, byte[]>();
         entries.forEach((name, inode) -> files.put(name, inode.current.clone()));
@@ -298,7 +298,7 @@ public final class FaultyStorage implements Storage {
         }
         Inode inode = new Inode();
         inode.current = bytes.clone();
-        inode.pending.add(new Change.Write(0, bytes.clone())); // nobody says that whoever wrote it has synced it
+        inode.pending.add(new Change.Write(0, bytes.clone())); // the writer of the file may not have synced it
         inode.shared = true;
         add(name, inode);
     }
@@ -405,7 +405,7 @@ public final class FaultyStorage implements Storage {
 
         @Override
         public boolean ready() {
-            return false; // so that whoever may begin another one does
+            return false; // so that another thread can begin a write
         }
 
         @Override
@@ -525,7 +525,7 @@ public final class FaultyStorage implements Storage {
             }
         }
 
-        /** It goes with the arena, and with a log that a crash has left without anybody who would close that. */
+        /** It is freed with the arena, or with a crashed log whose arenas are never closed. */
         @SuppressWarnings("restricted") // the length is its own
         private static MemorySegment allocate(Arena arena, long bytes) {
             MemorySegment memory = Arena.ofAuto().allocate(Math.max(1, bytes), Long.BYTES);

@@ -35,7 +35,7 @@ class LockFileTest {
     }
 
     @Test
-    void aSecondCloseDoesNotSetFreeWhatAnotherHasTaken() throws Exception {
+    void aSecondCloseDoesNotReleaseAnotherHoldersLock() throws Exception {
         LockFile first = LockFile.take(directory, NAME);
         first.close();
         try (LockFile second = LockFile.take(directory, NAME)) {
@@ -54,7 +54,7 @@ class LockFileTest {
     }
 
     @Test
-    void whoOnlyLooksKeepsTheOwnerOutAndMakesNothing() throws Exception {
+    void aSharedHolderKeepsTheOwnerOutAndCreatesNothing() throws Exception {
         assertThat(LockFile.holdExisting(directory, NAME)).isEmpty();
         assertThat(directory.resolve(NAME)).doesNotExist();
 

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.slf4j.LoggerFactory;
 
-/** A log that is poisoned says so: some thousand times where each crash and each failure is planted. */
+/** Silences the error of a poisoned log, which tests that inject every crash and failure would log thousands of times. */
 public final class QuietLog implements BeforeAllCallback, AfterAllCallback {
     private static final Logger LOG = (Logger) LoggerFactory.getLogger("io.walnut.wal");
 

@@ -330,7 +330,7 @@ public abstract class StorageContract {
     }
 
     @Test
-    void renamingIsAtomicToWhoeverLooks() throws Exception {
+    void renamingIsAtomicForReaders() throws Exception {
         put("to", "0");
         try (ExecutorService pool = Executors.newSingleThreadExecutor()) {
             Future<?> renames = pool.submit(() -> {
@@ -518,7 +518,7 @@ public abstract class StorageContract {
     }
 
     @Test
-    void aWriteWithoutRoomSaysSo() throws Exception {
+    void aWriteToAFullDiskHasItsOwnException() throws Exception {
         try (StorageFile file = fullFile()) {
             assertThatThrownBy(() -> file.write(buffer("x"), 0)).isInstanceOf(StorageFullException.class);
         }

@@ -1,4 +1,7 @@
-/** JMH benchmarks of the engine's parts; docs/reference/performance.md has the command. Compiled with the tests, run by nobody but you. */
+/**
+ * JMH benchmarks of the engine's parts. They are compiled with the tests and run only by hand; docs/reference/performance.md
+ * has the command.
+ */
 @NullMarked
 package io.walnut.wal.jmh;
 

@@ -14,8 +14,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The append queue: batches get dense LSNs in one order, whoever writes them; each is written once, and can be read as soon as it
- * has its LSN. Memory is for four of them, a segment for two, so threads wait for room, for a segment, and for each other.
+ * The append queue: batches get consecutive LSNs in one order, whichever thread writes them. Each is written once, and can be
+ * read as soon as it has its LSN. Memory holds four batches and a segment two, so threads wait for memory, for a segment, and
+ * for each other.
  */
 @Tag("lincheck")
 class AppendQueueLincheckTest {
@@ -31,23 +32,23 @@ class AppendQueueLincheckTest {
         private final Wal wal;
 
         public Queue() throws WalException {
-            wal = new Disk(16 << 10).open();
+            wal = new InMemoryDisk(16 << 10).open();
         }
 
         @Operation
         public long append(@Param(gen = IntGen.class, conf = "0:99") int value) throws WalException {
-            return wal.append(Disk.batch(value));
+            return wal.append(InMemoryDisk.batch(value));
         }
 
         @Operation
         public long enqueue(@Param(gen = IntGen.class, conf = "0:99") int value) throws WalException {
-            return wal.append(Disk.batch(value), Acknowledge.ENQUEUED);
+            return wal.append(InMemoryDisk.batch(value), Acknowledge.ENQUEUED);
         }
 
         @Operation
         public int read(@Param(gen = IntGen.class, conf = "0:5") int lsn) throws WalException {
             try {
-                return Disk.value(wal.read(lsn));
+                return InMemoryDisk.value(wal.read(lsn));
             } catch (WalRangeException e) {
                 return NOTHING;
             }
@@ -59,7 +60,7 @@ class AppendQueueLincheckTest {
         }
     }
 
-    /** What it is like. */
+    /** The sequential specification. */
     public static class Model {
         private final List<Integer> values = new ArrayList<>();
 

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Readers while the log is closed: each gets the record with its bytes, or hears that the log is closed. The mapping of a sealed
- * segment goes with its last holder, and a look at it after that is an error.
+ * Readers while the log is closed: each gets the record with its bytes, or an exception saying that the log is closed. A sealed
+ * segment is unmapped when its last holder releases it, and any access after that is an error.
  */
 @Tag("lincheck")
 class CloseVersusReadLincheckTest {
@@ -30,14 +30,14 @@ class CloseVersusReadLincheckTest {
         private final Cursor cursor;
 
         public Closing() throws WalException {
-            wal = new Disk(16 << 10).openWith(RECORDS);
+            wal = new InMemoryDisk(16 << 10).openWith(RECORDS);
             cursor = wal.cursor(0);
         }
 
         @Operation
         public boolean read(@Param(gen = IntGen.class, conf = "0:4") int lsn) throws WalException {
             try {
-                return Disk.value(wal.read(lsn)) == lsn;
+                return InMemoryDisk.value(wal.read(lsn)) == lsn;
             } catch (WalClosedException e) {
                 return true;
             }
@@ -47,7 +47,9 @@ class CloseVersusReadLincheckTest {
         public boolean next() throws WalException {
             long lsn = cursor.nextLsn();
             try {
-                return cursor.next() ? Disk.value(cursor.payload()) == lsn && cursor.tag() == lsn : lsn == RECORDS;
+                return cursor.next()
+                        ? InMemoryDisk.value(cursor.payload()) == lsn && cursor.tag() == lsn
+                        : lsn == RECORDS;
             } catch (WalClosedException e) {
                 return true;
             }
@@ -60,7 +62,7 @@ class CloseVersusReadLincheckTest {
         }
     }
 
-    /** What it is like. */
+    /** The sequential specification. */
     public static class Model {
         public boolean read(int lsn) {
             return true;
@@ -76,7 +78,7 @@ class CloseVersusReadLincheckTest {
     }
 
     @Test
-    void aReaderGetsTheRecordOrHearsThatTheLogIsClosed() {
+    void aReaderGetsTheRecordOrAClosedException() {
         Interleavings.briefly(SCENARIOS).sequentialSpecification(Model.class).check(Closing.class);
     }
 

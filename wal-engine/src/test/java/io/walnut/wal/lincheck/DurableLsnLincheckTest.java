@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What is durable advances in the order of the log, though groups come to the disk in any order: each batch fills a group that is
- * written beside the others. Whoever sees it, and whoever has appended, finds that a power cut would leave it.
+ * The durable LSN advances in the order of the log, although groups reach the disk in any order: each batch fills a group that
+ * is written in parallel with the others. A record that was appended or is reported as durable would survive a power cut.
  */
 @Tag("lincheck")
 class DurableLsnLincheckTest {
@@ -23,7 +23,7 @@ class DurableLsnLincheckTest {
 
     /** The log. */
     public static class Watermark {
-        private final Disk disk = new Disk();
+        private final InMemoryDisk disk = new InMemoryDisk();
         private final Wal wal;
         private final AtomicLong seen = new AtomicLong();
 
@@ -33,7 +33,7 @@ class DurableLsnLincheckTest {
 
         @Operation
         public long append(@Param(gen = IntGen.class, conf = "0:99") int value) throws WalException {
-            long lsn = wal.append(Disk.batch(value));
+            long lsn = wal.append(InMemoryDisk.batch(value));
             check(lsn + 1, "acknowledged");
             return lsn;
         }
@@ -57,7 +57,7 @@ class DurableLsnLincheckTest {
         }
     }
 
-    /** What it is like: an append takes place when it becomes durable. */
+    /** The sequential specification: an append takes effect when it becomes durable. */
     public static class Model {
         private long records;
 

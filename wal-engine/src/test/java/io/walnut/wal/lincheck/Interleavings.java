@@ -15,18 +15,18 @@ import org.jetbrains.lincheck.datastructures.StressOptions;
 import org.jetbrains.lincheck.util.LoggingLevel;
 
 /**
- * How long to look, and at what. Each test has scenarios of its own, kept small: the model checker goes from few switches between
- * threads to many, and ends after so many orders. {@code -Dwalnut.lincheck=N}: N scenarios at random beside them.
+ * Options for Lincheck. Each test has its own small scenarios, because the model checker goes from few thread switches to many
+ * and stops after a fixed number of interleavings. {@code -Dwalnut.lincheck=N} adds N random scenarios.
  */
 final class Interleavings {
     private static final int AT_RANDOM = Integer.getInteger("walnut.lincheck", 0);
     private static final int RUNS = 400;
 
-    /** Of one order, before it counts as hung. A machine with much else to do has taken twenty. */
-    private static final long PATIENCE_MS = 120_000;
+    /** Time after which one interleaving counts as hung. On a busy machine, one has taken twenty seconds. */
+    private static final long TIMEOUT_MS = 120_000;
 
-    /** Where a thread touches only what is its own, or what a lock of the storage in memory guards for the length of a call. */
-    private static final List<String> ALONE = List.of(
+    /** Classes in which a thread uses only its own data, or data that the in-memory storage locks for the whole call. */
+    private static final List<String> IGNORED = List.of(
             "io.walnut.wal.internal.format.",
             "io.walnut.wal.io.",
             "io.walnut.wal.recovery.",
@@ -37,7 +37,7 @@ final class Interleavings {
             "io.walnut.wal.internal.recovery.TailFile",
             "io.walnut.wal.internal.segment.TailScan",
             "io.walnut.wal.WalOptions",
-            "io.walnut.wal.lincheck.Disk",
+            "io.walnut.wal.lincheck.InMemoryDisk",
             "org.slf4j.",
             "ch.qos.logback.");
 
@@ -45,7 +45,7 @@ final class Interleavings {
 
     /** One thread runs at a time. */
     static ModelCheckingOptions oneByOne(ExecutionScenario... scenarios) {
-        return with(new ModelCheckingOptions(), scenarios).addGuarantee(alone());
+        return with(new ModelCheckingOptions(), scenarios).addGuarantee(ignoredClasses());
     }
 
     /** Like {@link #oneByOne}, with the first half of the orders. */
@@ -53,7 +53,7 @@ final class Interleavings {
         return oneByOne(scenarios).invocationsPerIteration(RUNS / 2);
     }
 
-    /** All threads run at once, as the processor has it. */
+    /** All threads run at once, as the operating system schedules them. */
     static StressOptions atOnce(ExecutionScenario... scenarios) {
         return with(new StressOptions(), scenarios);
     }
@@ -69,7 +69,7 @@ final class Interleavings {
                 .actorsPerThread(2)
                 .actorsAfter(1)
                 .logLevel(LoggingLevel.ERROR)
-                .invocationTimeout$lincheck(PATIENCE_MS); // meant for its own tests, and the only way
+                .invocationTimeout$lincheck(TIMEOUT_MS); // meant for its own tests, and the only way
     }
 
     /** Calls as {@code "append 1, read 0"}: those of one thread first, then those of each thread. */
@@ -100,10 +100,10 @@ final class Interleavings {
                 .orElseThrow();
     }
 
-    private static ManagedStrategyGuarantee alone() {
+    private static ManagedStrategyGuarantee ignoredClasses() {
         Map<String, Boolean> known = new ConcurrentHashMap<>(); // it is asked at every call
         return ManagedStrategyGuaranteeKt.forClasses((String name) ->
-                        known.computeIfAbsent(name, asked -> ALONE.stream().anyMatch(asked::startsWith)))
+                        known.computeIfAbsent(name, asked -> IGNORED.stream().anyMatch(asked::startsWith)))
                 .allMethods()
                 .ignore();
     }

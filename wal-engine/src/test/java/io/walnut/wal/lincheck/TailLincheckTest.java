@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Two tails beside those who append: each gets every record once, in order, with its own bytes, as soon as it is durable and not
- * before. Segments are rolled, sealed and mapped meanwhile.
+ * Two tails run while other threads append. Each tail gets every record once, in order, with the right bytes, as soon as it is
+ * durable and not before. Segments are rolled, sealed and mapped meanwhile.
  */
 @Tag("lincheck")
 class TailLincheckTest {
@@ -27,7 +27,7 @@ class TailLincheckTest {
 
     /** The log. */
     public static class Tails {
-        private final Disk disk = new Disk(16 << 10);
+        private final InMemoryDisk disk = new InMemoryDisk(16 << 10);
         private final Wal wal;
         private final TailCursor first;
         private final TailCursor second;
@@ -40,7 +40,7 @@ class TailLincheckTest {
 
         @Operation
         public long append(@Param(gen = IntGen.class, conf = "0:99") int value) throws WalException {
-            return wal.append(Disk.batch(value));
+            return wal.append(InMemoryDisk.batch(value));
         }
 
         @Operation(nonParallelGroup = "first")
@@ -58,7 +58,7 @@ class TailLincheckTest {
             if (!tail.next()) {
                 return NOTHING;
             }
-            int value = Disk.value(tail.payload());
+            int value = InMemoryDisk.value(tail.payload());
             if (tail.lsn() != lsn || tail.tag() != value) {
                 throw new AssertionError("LSN " + tail.lsn() + " where " + lsn + " is next");
             }
@@ -69,7 +69,7 @@ class TailLincheckTest {
         }
     }
 
-    /** What it is like: an append takes place when it becomes durable. */
+    /** The sequential specification: an append takes effect when it becomes durable. */
     public static class Model {
         private final List<Integer> values = new ArrayList<>();
         private int first;

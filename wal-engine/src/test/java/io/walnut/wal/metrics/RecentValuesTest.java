@@ -36,7 +36,7 @@ class RecentValuesTest {
     }
 
     @Test
-    void lookingDoesNotTakeAnythingAway() {
+    void readingASnapshotDoesNotResetTheValues() {
         values.update(3);
         assertThat(values.getSnapshot().size()).isEqualTo(1);
         assertThat(values.getSnapshot().size()).isEqualTo(1);

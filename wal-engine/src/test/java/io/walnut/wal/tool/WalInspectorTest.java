@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.stream.LongStream;
@@ -65,6 +66,27 @@ class WalInspectorTest {
     }
 
     @Test
+    @SuppressWarnings("deprecation")
+    void deprecatedNamesStillWork() throws Exception {
+        write();
+        Map<String, Long> before = contents(directory);
+        List<Long> lsns = new ArrayList<>();
+
+        WalLook.Verified verified = WalLook.verify(directory);
+        WalLook.each(directory, OptionalLong.of(RECORDS - 2), lost -> {}, record -> lsns.add(record.lsn()));
+        RecoveryReport planned = WalRepair.look(
+                directory, new WalRepair.Consent(Optional.empty(), OptionalLong.of(10), false), progress -> true);
+
+        assertThat(WalLook.isLog(directory)).isTrue();
+        assertThat(verified.records()).isEqualTo(RECORDS);
+        assertThat(verified.payloadBytes())
+                .isEqualTo(WalInspector.verify(directory).payloadBytes());
+        assertThat(lsns).containsExactly(RECORDS - 2L, RECORDS - 1L);
+        assertThat(planned.endLsn()).isEqualTo(10);
+        assertThat(contents(directory)).isEqualTo(before);
+    }
+
+    @Test
     void verifyReadsEverythingAndChangesNothing() throws Exception {
         write();
         Map<String, Long> before = contents(directory);
@@ -77,7 +99,7 @@ class WalInspectorTest {
     }
 
     @Test
-    void logThatWasNotClosedIsLookedAtAsItWouldBeRecovered() throws Exception {
+    void logThatWasNotClosedIsInspectedAsItWouldBeRecovered() throws Exception {
         Path copy = Files.createDirectory(directory.resolve("copy"));
         Path original = directory.resolve("original");
         try (Wal wal = Wal.open(original, WalOptions.defaults())) {
@@ -154,7 +176,7 @@ class WalInspectorTest {
     }
 
     @Test
-    void copyWithoutALockFileIsLookedAtAndGetsNone() throws Exception {
+    void copyWithoutALockFileIsInspectedAndGetsNone() throws Exception {
         write();
         Files.delete(directory.resolve("LOCK"));
         Map<String, Long> before = contents(directory);
@@ -239,7 +261,7 @@ class WalInspectorTest {
     }
 
     @Test
-    void fileThatIsTooShortToBeASegmentIsToldWithoutGoodBytes() throws Exception {
+    void fileThatIsTooShortToBeASegmentIsReportedWithoutGoodBytes() throws Exception {
         write();
         Files.write(directory.resolve(Segment.name(99)), new byte[] {1, 2, 3});
 
@@ -268,7 +290,7 @@ class WalInspectorTest {
     }
 
     @Test
-    void logInUseIsNotLookedAt() throws Exception {
+    void logInUseIsNotInspected() throws Exception {
         try (Wal wal = Wal.open(directory, WalOptions.defaults())) {
             assertThat(wal.endLsn()).isZero();
             assertThatThrownBy(() -> WalInspector.verify(directory)).isInstanceOf(WalLockedException.class);

@@ -217,7 +217,7 @@ public class WalRaftLogTest {
         }
         long refused = next - 1;
 
-        assertThat(refusal).isInstanceOf(IOException.class).hasMessageContaining("no room for the next segment");
+        assertThat(refusal).isInstanceOf(IOException.class).hasMessageContaining("no disk space for the next segment");
         assertThat(refused).isPositive();
         assertThat(log.getNextIndex()).isEqualTo(refused);
         assertThat(log.get(refused)).isNull();

@@ -25,7 +25,7 @@ final class BackgroundTasks {
     }
 
     /** Whether the calling thread is the executor's own. Called with or without the mutex. */
-    boolean isOfThisThread() {
+    boolean runsInCurrentThread() {
         return Thread.currentThread().equals(worker);
     }
 

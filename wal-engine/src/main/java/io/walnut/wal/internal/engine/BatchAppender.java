@@ -13,17 +13,17 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Accepts batches: compresses them, waits for room, assigns their LSNs and puts them into a group, which {@link GroupWriter}
- * writes. Public methods are called without the mutex.
+ * Accepts batches: compresses them, waits for space, assigns their LSNs and puts them into a group, which {@link GroupWriter}
+ * writes. Its methods that are not private are called without the mutex.
  */
 final class BatchAppender {
     private final EngineState state;
     private final SegmentFiles files;
     private final WriteGroups groups;
-    private final SegmentRoller rolling;
-    private final DurableNotifier listeners;
+    private final SegmentRoller roller;
+    private final DurableNotifier notifier;
     private final GroupWriter writer;
-    private final SyncThread threads;
+    private final SyncThread syncThread;
     private final BatchCompressor compressor;
     private final boolean syncsEach;
     private final WalObserver observer;
@@ -33,17 +33,17 @@ final class BatchAppender {
             EngineState state,
             SegmentFiles files,
             WriteGroups groups,
-            SegmentRoller rolling,
-            DurableNotifier listeners,
+            SegmentRoller roller,
+            DurableNotifier notifier,
             GroupWriter writer,
-            SyncThread threads) {
+            SyncThread syncThread) {
         this.state = state;
         this.files = files;
         this.groups = groups;
-        this.rolling = rolling;
-        this.listeners = listeners;
+        this.roller = roller;
+        this.notifier = notifier;
         this.writer = writer;
-        this.threads = threads;
+        this.syncThread = syncThread;
         this.compressor = new BatchCompressor(state.options);
         this.syncsEach = state.options.durability() instanceof Durability.Sync;
         this.observer = state.options.observer();
@@ -69,11 +69,11 @@ final class BatchAppender {
         return lsn;
     }
 
-    /** Appends without waiting. The log's own thread writes the batch. */
+    /** Appends without waiting. The sync thread writes the batch. */
     long enqueue(BatchRecords batch) throws WalException {
         long lsn = takeAndLock(batch);
         try {
-            threads.wakeForBatch();
+            syncThread.wakeForBatch();
             return lsn;
         } finally {
             state.mutex.unlock();
@@ -92,7 +92,7 @@ final class BatchAppender {
     CompletableFuture<Long> enqueue(BatchRecords batch, boolean durably) throws WalException {
         long lsn = takeAndLock(batch);
         try {
-            CompletableFuture<Long> future = listeners.pending().add(lsn, lsn + batch.count(), durably);
+            CompletableFuture<Long> future = notifier.pending().add(lsn, lsn + batch.count(), durably);
             state.work.signal();
             return future;
         } finally {
@@ -124,7 +124,7 @@ final class BatchAppender {
         }
     }
 
-    /** Puts a batch into a group and assigns its LSNs. Waits for room in memory and in the segments. */
+    /** Puts a batch into a group and assigns its LSNs. Waits for space in memory and in the segments. */
     private long gather(BatchRecords batch) throws WalException {
         if (batch.count() == 0) {
             throw new IllegalArgumentException("an empty batch cannot be appended");
@@ -132,22 +132,22 @@ final class BatchAppender {
         if (batch.encodedBytes() > state.options.maxBatchBytes()) {
             throw new BatchTooLargeException(batch.encodedBytes(), state.options.maxBatchBytes());
         }
-        state.life.checkOpen();
+        state.lifecycle.checkOpen();
         WriteGroup group;
         long heldBackSince = 0;
-        while (listeners.holdAppends()
-                || !hasRoom(batch.storedBytes())
+        while (notifier.blocksAppends()
+                || !hasSpace(batch.storedBytes())
                 || (group = groups.forBatch(batch.storedBytes())) == null) {
             state.counters.heldBack();
             if (observed && heldBackSince == 0) {
                 heldBackSince = System.nanoTime();
             }
-            if (!listeners.holdAppends() && writer.mayWrite(false)) {
+            if (!notifier.blocksAppends() && writer.mayWrite(false)) {
                 writer.writeDue();
             } else if (!writer.endOwnWrite()) {
                 state.changed.awaitUninterruptibly();
             }
-            state.life.checkOpen();
+            state.lifecycle.checkOpen();
         }
         if (batch.count() > Long.MAX_VALUE - state.tail.endLsn()) {
             throw new IllegalStateException("the log in " + state.storage.describe() + " ends at LSN "
@@ -165,10 +165,10 @@ final class BatchAppender {
     }
 
     /**
-     * Whether there is room for another batch: in the active segment, after everything that waits, or in a prepared one. Checking
+     * Whether there is space for another batch: in the active segment, after everything that waits, or in a prepared one. Checking
      * here and not when writing means that a full disk refuses a batch before it has an LSN.
      */
-    private boolean hasRoom(long encodedBytes) throws WalException {
+    private boolean hasSpace(long encodedBytes) throws WalException {
         boolean tried = false;
         while (true) {
             // Computed again after every wait, because other batches may have come.
@@ -183,7 +183,7 @@ final class BatchAppender {
                 return groups.oneGroupWith(encodedBytes); // it begins that segment
             }
             if (observed) {
-                rolling.waitBegins();
+                roller.waitBegins();
             }
             if (files.next().isPreparing()) {
                 state.changed.awaitUninterruptibly();
@@ -196,8 +196,8 @@ final class BatchAppender {
             } else {
                 throw cannotPrepare();
             }
-            state.life.checkOpen();
-            if (listeners.holdAppends()) {
+            state.lifecycle.checkOpen();
+            if (notifier.blocksAppends()) {
                 return false;
             }
         }
@@ -207,7 +207,7 @@ final class BatchAppender {
         IOException cause = Objects.requireNonNull(files.next().failure());
         return cause instanceof StorageFullException
                 ? new WalStorageFullException(
-                        "no room for the next segment of " + state.options.segmentBytes() + " bytes in "
+                        "no disk space for the next segment of " + state.options.segmentBytes() + " bytes in "
                                 + state.storage.describe()
                                 + "; the batch was not appended: free space and append again",
                         cause)

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
 final class BatchCompressor {
     private static final int SMALLEST_BYTES = 128;
     private static final int FAILURES = 4;
-    private static final int THEN_ONE_IN = 64;
+    private static final int RETRY_ONE_IN = 64;
 
-    private final Compression how;
+    private final Compression compression;
     private final int maxBatchBytes;
     private final BlockingQueue<Work> idle =
             new ArrayBlockingQueue<>(Runtime.getRuntime().availableProcessors());
@@ -30,7 +30,7 @@ final class BatchCompressor {
     private volatile boolean closed;
 
     BatchCompressor(WalOptions options) {
-        this.how = options.compression();
+        this.compression = options.compression();
         this.maxBatchBytes = options.maxBatchBytes();
     }
 
@@ -53,7 +53,7 @@ final class BatchCompressor {
     @Nullable
     Work begin(BatchRecords batch) {
         long length = batch.encodedBytes();
-        if (how instanceof Compression.None || length < SMALLEST_BYTES || length > maxBatchBytes) {
+        if (compression instanceof Compression.None || length < SMALLEST_BYTES || length > maxBatchBytes) {
             return null;
         }
         if (failures.get() >= FAILURES && left.getAndDecrement() > 0) {
@@ -62,7 +62,7 @@ final class BatchCompressor {
         Work work = idle.poll();
         if (work == null) {
             work = new Work(
-                    switch (how) {
+                    switch (compression) {
                         case Compression.Lz4() -> Compressor.lz4();
                         case Compression.Zstd(int level) -> Compressor.zstd(level);
                         case Compression.None() -> throw new IllegalStateException("nothing to do");
@@ -73,7 +73,7 @@ final class BatchCompressor {
                 failures.set(0);
             } else {
                 failures.incrementAndGet();
-                left.set(THEN_ONE_IN - 1);
+                left.set(RETRY_ONE_IN - 1);
             }
             return work;
         } catch (RuntimeException | Error e) { // thrown by an encoder

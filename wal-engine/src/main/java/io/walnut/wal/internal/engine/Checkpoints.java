@@ -82,7 +82,7 @@ final class Checkpoints {
                             Arrays.stream(links).map(Objects::requireNonNull).toList());
                 case StorageFullException e ->
                     throw new WalStorageFullException(
-                            what + " found no room; the log is as it was: " + e.getMessage(), e);
+                            what + " failed for lack of disk space; the log is as it was: " + e.getMessage(), e);
                 case Exception e -> throw new WalIoException(what + " failed; the log is as it was: " + e, e);
             };
         }

@@ -152,7 +152,7 @@ final class CompactedFile implements AutoCloseable {
     private void put(long firstLsn, int count, boolean compacted, int codec, ByteBuffer stored) throws IOException {
         int payload = stored.remaining();
         int length = (int) FrameFormat.frameBytes(payload);
-        room(length);
+        ensureCapacity(length);
         int at = buffer.position();
         FrameFormat.begin(buffer, at, length, payload, firstLsn, count);
         FrameFormat.setCodec(buffer, at, codec);
@@ -171,7 +171,7 @@ final class CompactedFile implements AutoCloseable {
         }
     }
 
-    private void room(int bytes) throws IOException {
+    private void ensureCapacity(int bytes) throws IOException {
         if (buffer.remaining() < bytes) {
             drain();
             if (buffer.capacity() < bytes) {
@@ -193,7 +193,7 @@ final class CompactedFile implements AutoCloseable {
         putGap();
         long end = written + buffer.position();
         int padding = (int) (Blocks.roundUp(end) - end);
-        room(padding);
+        ensureCapacity(padding);
         pad(buffer.position() + padding);
         drain();
         sealed = true;

@@ -2,7 +2,6 @@ package io.walnut.wal.internal.engine;
 
 import io.walnut.wal.Compaction;
 import io.walnut.wal.CompactionFilter;
-import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalIoException;
 import io.walnut.wal.WalStorageFullException;
@@ -25,7 +24,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Compacts sealed segments, in the calling thread. It reads each segment to find out how much would be left, takes as many
  * adjacent ones as fit into one, writes their remaining records to a new file, and replaces them. Each of these steps is complete
- * in itself. It copies records without the log's mutex, and looks again if segments were trimmed, truncated or replaced
+ * in itself. It copies records without the log's mutex, and tries again if segments were trimmed, truncated or replaced
  * meanwhile.
  *
  * <p>A segment that loses no records and is more than half full stays as it is.
@@ -37,7 +36,7 @@ final class Compactor {
     private final SegmentFiles files;
     private final SegmentChanges changes;
     private final RecordReader reader;
-    final ReentrantLock oneAtATime = new ReentrantLock();
+    final ReentrantLock lock = new ReentrantLock();
     private volatile boolean closed;
 
     Compactor(EngineState state, SegmentFiles files, SegmentChanges changes, RecordReader reader) {
@@ -47,29 +46,29 @@ final class Compactor {
         this.reader = reader;
     }
 
-    /** {@link Wal#compact}. */
+    /** Compacts the sealed segments that end at or below {@code toLsn}. */
     Compaction run(long toLsn, CompactionFilter filter, RecoveryListener listener)
             throws WalException, InterruptedException {
-        oneAtATime.lockInterruptibly();
+        lock.lockInterruptibly();
         try {
-            checkGoesOn();
+            checkNotCancelled();
             return new Run(toLsn, new FrameFilter(filter), listener).run();
         } finally {
-            oneAtATime.unlock();
+            lock.unlock();
         }
     }
 
     /** Whether the calling thread is running a compaction, in a filter or a listener. */
-    boolean isOfThisThread() {
-        return oneAtATime.isHeldByCurrentThread();
+    boolean runsInCurrentThread() {
+        return lock.isHeldByCurrentThread();
     }
 
     /** Called when the log is closed. Returns when no compaction uses its directory. */
     @SuppressWarnings("LockNotBeforeTry") // only waits
     void close() {
         closed = true;
-        oneAtATime.lock();
-        oneAtATime.unlock();
+        lock.lock();
+        lock.unlock();
     }
 
     /** Creates the file that replaces segments from {@code baseLsn} on. */
@@ -78,10 +77,10 @@ final class Compactor {
         int salt;
         state.mutex.lock();
         try {
-            state.life.checkOpen();
+            state.lifecycle.checkOpen();
             while (files.next().isPreparing()) { // the task takes the next id when it is done
                 state.changed.awaitUninterruptibly();
-                state.life.checkOpen(); // a close may have dropped the task
+                state.lifecycle.checkOpen(); // a close may have dropped the task
             }
             id = files.next().newId();
             salt = state.options.salts().getAsInt();
@@ -91,9 +90,9 @@ final class Compactor {
         return new CompactedFile(state.storage, state.options.compression(), state.log, id, baseLsn, salt);
     }
 
-    private void checkGoesOn() throws WalException, InterruptedException {
-        if (closed || state.life.failure() != null) {
-            state.life.checkOpen();
+    private void checkNotCancelled() throws WalException, InterruptedException {
+        if (closed || state.lifecycle.failure() != null) {
+            state.lifecycle.checkOpen();
         }
         if (Thread.interrupted()) {
             throw new InterruptedException("the compaction was interrupted; what it had done stays done");
@@ -101,7 +100,7 @@ final class Compactor {
     }
 
     /** What would be left of a segment, in its current state. */
-    private record Survey(Segment segment, long endLsn, long bytesLeft, long kept, long dropped) {
+    private record Estimate(Segment segment, long endLsn, long bytesLeft, long kept, long dropped) {
         long bytes() {
             return segment.fileBytes();
         }
@@ -113,14 +112,14 @@ final class Compactor {
 
     private final class Run {
         private final long toLsn;
-        private final FrameFilter sieve;
+        private final FrameFilter frames;
         private final RecoveryListener listener;
         private final long start = System.nanoTime();
-        private final long most = state.options.segmentBytes();
-        private @Nullable Survey ahead; // surveyed and not taken yet
+        private final long maxBytes = state.options.segmentBytes();
+        private @Nullable Estimate ahead; // estimated and not taken yet
         private long lsn; // segments before it are done
-        private int surveyed;
-        private long bytesSurveyed;
+        private int estimated;
+        private long bytesEstimated;
 
         private int segmentsBefore;
         private int segmentsAfter;
@@ -129,9 +128,9 @@ final class Compactor {
         private long kept;
         private long dropped;
 
-        Run(long toLsn, FrameFilter sieve, RecoveryListener listener) {
+        Run(long toLsn, FrameFilter frames, RecoveryListener listener) {
             this.toLsn = toLsn;
-            this.sieve = sieve;
+            this.frames = frames;
             this.listener = listener;
         }
 
@@ -142,7 +141,9 @@ final class Compactor {
                 throw e;
             } catch (StorageFullException e) {
                 throw new WalStorageFullException(
-                        where() + " found no room; what it had done before stays done: " + e.getMessage(), e);
+                        where() + " failed for lack of disk space; what it had done before stays done: "
+                                + e.getMessage(),
+                        e);
             } catch (IOException e) {
                 throw new WalIoException(where() + " failed; what it had done before stays done: " + e, e);
             }
@@ -153,39 +154,39 @@ final class Compactor {
         }
 
         private Compaction compact() throws IOException, InterruptedException {
-            for (List<Survey> group = next(); !group.isEmpty(); group = next()) {
-                long bytes = group.stream().mapToLong(Survey::bytes).sum();
+            for (List<Estimate> group = next(); !group.isEmpty(); group = next()) {
+                long bytes = group.stream().mapToLong(Estimate::bytes).sum();
                 long after = bytes;
                 if (group.size() > 1 || group.getFirst().dropped > 0) {
                     after = rewrite(group);
                     if (after < 0) {
-                        continue; // the segments have changed: look again
+                        continue; // the segments have changed, so try again
                     }
                 }
                 segmentsBefore += group.size();
                 segmentsAfter++;
                 bytesBefore += bytes;
                 bytesAfter += after;
-                kept += group.stream().mapToLong(Survey::kept).sum();
-                dropped += group.stream().mapToLong(Survey::dropped).sum();
+                kept += group.stream().mapToLong(Estimate::kept).sum();
+                dropped += group.stream().mapToLong(Estimate::dropped).sum();
                 lsn = group.getLast().endLsn;
             }
             return new Compaction(segmentsBefore, segmentsAfter, bytesBefore, bytesAfter, kept, dropped);
         }
 
         /** Returns the next segments that are to become one; none at the end. */
-        private List<Survey> next() throws IOException, InterruptedException {
+        private List<Estimate> next() throws IOException, InterruptedException {
             while (true) {
-                var group = new ArrayList<Survey>();
+                var group = new ArrayList<Estimate>();
                 if (gather(group)) {
                     return group;
                 }
-                checkGoesOn(); // otherwise this would not end after the log was closed
+                checkNotCancelled(); // otherwise this would not end after the log was closed
             }
         }
 
         /** Returns false if a segment was removed meanwhile. */
-        private boolean gather(List<Survey> group) throws IOException, InterruptedException {
+        private boolean gather(List<Estimate> group) throws IOException, InterruptedException {
             for (Segment segment : state.segments.all()) {
                 if (segment.endLsn() <= lsn) {
                     continue;
@@ -193,87 +194,88 @@ final class Compactor {
                 if (!segment.sealed() || segment.endLsn() > toLsn) {
                     break;
                 }
-                Survey survey = ahead != null && ahead.isSame(segment) ? ahead : survey(segment);
-                ahead = survey;
-                if (survey == null) {
+                Estimate estimate = ahead != null && ahead.isSame(segment) ? ahead : estimate(segment);
+                ahead = estimate;
+                if (estimate == null) {
                     return false;
                 }
-                if (!group.isEmpty() && !fits(survey, group)) {
+                if (!group.isEmpty() && !fits(estimate, group)) {
                     break;
                 }
-                group.add(survey);
+                group.add(estimate);
             }
             return true;
         }
 
-        private boolean fits(Survey survey, List<Survey> group) {
-            long left = group.stream().mapToLong(Survey::bytesLeft).sum();
-            Survey last = group.getLast();
-            return left + survey.bytesLeft <= most
-                    && last.endLsn == survey.segment.baseLsn() // a hole of lost records must remain one
-                    && survey.endLsn - group.getFirst().segment.baseLsn() <= Integer.MAX_VALUE
+        private boolean fits(Estimate estimate, List<Estimate> group) {
+            long left = group.stream().mapToLong(Estimate::bytesLeft).sum();
+            Estimate last = group.getLast();
+            return left + estimate.bytesLeft <= maxBytes
+                    && last.endLsn == estimate.segment.baseLsn() // a hole of lost records must remain one
+                    && estimate.endLsn - group.getFirst().segment.baseLsn() <= Integer.MAX_VALUE
                     && !staysAsItIs(last)
-                    && !staysAsItIs(survey);
+                    && !staysAsItIs(estimate);
         }
 
-        private boolean staysAsItIs(Survey survey) {
-            return survey.dropped == 0 && survey.bytesLeft > most / 2;
+        private boolean staysAsItIs(Estimate estimate) {
+            return estimate.dropped == 0 && estimate.bytesLeft > maxBytes / 2;
         }
 
-        private @Nullable Survey survey(Segment segment) throws IOException, InterruptedException {
+        private @Nullable Estimate estimate(Segment segment) throws IOException, InterruptedException {
             if (!segment.retain()) {
                 return null;
             }
             long[] sums = new long[3];
             long endLsn = segment.endLsn();
             try {
-                sift(segment, endLsn, () -> {
-                    ByteBuffer left = sieve.isWhole() ? sieve.stored() : sieve.records();
-                    sums[0] += sieve.kept() == 0 ? 0 : FrameFormat.frameBytes(left.remaining());
-                    sums[1] += sieve.kept();
-                    sums[2] += sieve.dropped();
+                filterSegment(segment, endLsn, () -> {
+                    ByteBuffer left = frames.isWhole() ? frames.stored() : frames.records();
+                    sums[0] += frames.kept() == 0 ? 0 : FrameFormat.frameBytes(left.remaining());
+                    sums[1] += frames.kept();
+                    sums[2] += frames.dropped();
                 });
             } finally {
                 segment.release();
             }
-            Survey survey = new Survey(segment, endLsn, sums[0], sums[1], sums[2]);
-            tell(survey);
-            return survey;
+            Estimate estimate = new Estimate(segment, endLsn, sums[0], sums[1], sums[2]);
+            reportProgress(estimate);
+            return estimate;
         }
 
-        private void tell(Survey survey) {
-            surveyed++;
-            bytesSurveyed += survey.bytes();
-            long total = bytesSurveyed;
-            int segments = surveyed;
+        private void reportProgress(Estimate estimate) {
+            estimated++;
+            bytesEstimated += estimate.bytes();
+            long total = bytesEstimated;
+            int segments = estimated;
             for (Segment segment : state.segments.all()) {
-                if (segment.sealed() && segment.baseLsn() >= survey.endLsn && segment.endLsn() <= toLsn) {
+                if (segment.sealed() && segment.baseLsn() >= estimate.endLsn && segment.endLsn() <= toLsn) {
                     total += segment.fileBytes();
                     segments++;
                 }
             }
             if (!listener.goOn(
-                    new RecoveryProgress(bytesSurveyed, total, surveyed, segments, System.nanoTime() - start))) {
-                throw new CancellationException("the compaction was cancelled at LSN " + survey.endLsn
+                    new RecoveryProgress(bytesEstimated, total, estimated, segments, System.nanoTime() - start))) {
+                throw new CancellationException("the compaction was cancelled at LSN " + estimate.endLsn
                         + "; what it had done before that stays done");
             }
         }
 
-        private void sift(Segment segment, long endLsn, FrameWork work) throws IOException, InterruptedException {
+        private void filterSegment(Segment segment, long endLsn, FrameWork work)
+                throws IOException, InterruptedException {
             try {
-                for (long at = segment.baseLsn(); at < endLsn; at = sieve.endLsn()) {
-                    checkGoesOn();
+                for (long at = segment.baseLsn(); at < endLsn; at = frames.endLsn()) {
+                    checkNotCancelled();
                     take(segment, at, endLsn);
                     work.onFrame();
                 }
             } finally {
-                sieve.forget();
+                frames.forget();
             }
         }
 
         private void take(Segment segment, long at, long endLsn) throws WalException {
             try {
-                sieve.take(segment, at, endLsn);
+                frames.take(segment, at, endLsn);
             } catch (InvalidBytesException e) {
                 throw reader.corrupt(segment, at, e);
             } catch (WalException e) {
@@ -286,17 +288,17 @@ final class Compactor {
         }
 
         /** Returns the size of the new segment, or -1 if the segments have changed and nothing was done. */
-        private long rewrite(List<Survey> group) throws IOException, InterruptedException {
-            List<Segment> sources = group.stream().map(Survey::segment).toList();
+        private long rewrite(List<Estimate> group) throws IOException, InterruptedException {
+            List<Segment> sources = group.stream().map(Estimate::segment).toList();
             try (CompactedFile file = begin(group.getFirst().segment.baseLsn())) {
-                for (Survey survey : group) {
-                    if (!survey.segment.retain()) { // one at a time, because thousands of small ones may be merged
+                for (Estimate estimate : group) {
+                    if (!estimate.segment.retain()) { // one at a time, because thousands of small ones may be merged
                         return -1;
                     }
                     try {
-                        sift(survey.segment, survey.endLsn, () -> file.add(sieve));
+                        filterSegment(estimate.segment, estimate.endLsn, () -> file.add(frames));
                     } finally {
-                        survey.segment.release();
+                        estimate.segment.release();
                     }
                 }
                 Segment made = changes.replaceCompacted(sources, file.seal());

@@ -5,7 +5,7 @@ import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.recovery.ScrubCoverage;
 import java.util.List;
 
-/** Figures since the log was opened. Guarded by its mutex. */
+/** Statistics since the log was opened. Guarded by its mutex. */
 final class Counters {
     private long recordsAppended;
     private long batchesAppended;
@@ -24,9 +24,9 @@ final class Counters {
      *
      * @param waitingBytes bytes on disk of what is not being written yet
      * @param reused how often a group was taken from the pool
-     * @param made how often one had to be allocated
+     * @param allocated how often one had to be allocated
      */
-    record Memory(long waitingBytes, long reused, long made, int inFlight) {}
+    record Memory(long waitingBytes, long reused, long allocated, int inFlight) {}
 
     void appended(int records) {
         recordsAppended += records;
@@ -96,7 +96,7 @@ final class Counters {
                 backPressureWaits,
                 contendedAppends,
                 memory.reused,
-                memory.made,
+                memory.allocated,
                 memory.inFlight,
                 scrub);
     }

@@ -9,9 +9,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells listeners what has become durable, and that the log is poisoned. The thread that has just synced does so, when it holds
- * no lock and no turn. Only one thread tells at a time, which keeps the order; other threads leave their news to it and go on. A
- * listener may therefore append and wait for durability.
+ * Notifies listeners that records have become durable, or that the log is poisoned. The thread that has just synced does so,
+ * without holding the mutex or exclusive access. Only one thread notifies at a time, which keeps the calls in order. Other
+ * threads do not wait for it, because it delivers their notifications too. A listener may therefore append and wait for
+ * durability.
  *
  * <p>All methods but {@link #add} are called with the log's mutex, held once, which guards the fields.
  */
@@ -21,9 +22,9 @@ final class DurableNotifier {
     private final EngineState state;
     private final List<DurableListener> listeners = new CopyOnWriteArrayList<>();
     private final PendingAppends pending = new PendingAppends();
-    private @Nullable Thread teller;
-    private long toldLsn;
-    private boolean poisonTold;
+    private @Nullable Thread notifyingThread;
+    private long notifiedLsn;
+    private boolean poisonNotified;
 
     DurableNotifier(EngineState state) {
         this.state = state;
@@ -33,75 +34,77 @@ final class DurableNotifier {
         listeners.add(listener);
     }
 
-    /** Futures of single appends. They are completed before the listeners are told. */
+    /** Futures of single appends. They are completed before the listeners are notified. */
     PendingAppends pending() {
         return pending;
     }
 
-    boolean someoneElseTells() {
-        return teller != null && !iTell();
+    boolean isAnotherThreadNotifying() {
+        return notifyingThread != null && !isNotifyingThread();
     }
 
     /** Whether the calling thread is in a listener. */
-    boolean iTell() {
-        return Thread.currentThread().equals(teller);
+    boolean isNotifyingThread() {
+        return Thread.currentThread().equals(notifyingThread);
     }
 
     /**
-     * Whether appends wait because a change of the segments does, which would otherwise never have its turn. The change also
-     * waits for a listener that is being told, and that listener may wait for another thread's append. Appends therefore go on
-     * until it returns, and no further news is told before the change.
+     * Whether appends must wait for a pending change of the segments, which they could otherwise starve. The change also waits
+     * for a running listener, and that listener may wait for another thread's append. Appends therefore continue until the
+     * listener returns, and no further notification is delivered before the change.
      */
-    boolean holdAppends() {
-        return state.turns.changeWaits() && !iTell() && (state.turns.tellerChanges() || !someoneElseTells());
+    boolean blocksAppends() {
+        return state.access.changeWaits()
+                && !isNotifyingThread()
+                && (state.access.hasChangeByListener() || !isAnotherThreadNotifying());
     }
 
-    /** The log was truncated below what had been told. */
+    /** The log was truncated below the LSN that listeners were last notified of. */
     void durableLsnFell(long durableLsn) {
-        pending.beforeCut();
-        toldLsn = Math.min(toldLsn, durableLsn);
+        pending.beforeTruncation();
+        notifiedLsn = Math.min(notifiedLsn, durableLsn);
     }
 
-    /** A change has moved the end of the log, without a sync to tell of. */
+    /** A change has moved the end of the log, without a sync that listeners should be notified of. */
     void durableLsnJumped(long durableLsn) {
-        toldLsn = durableLsn;
+        notifiedLsn = durableLsn;
     }
 
     /**
-     * Tells all news, including those that arrive meanwhile, until a change of the segments waits, which tells the rest. Releases
-     * the mutex while listeners run.
+     * Delivers all pending notifications, including those that arise meanwhile. Stops if a change of the segments is waiting,
+     * which delivers the rest when it is done. Releases the mutex while listeners run.
      */
-    void tell() {
-        if (teller != null) {
+    void notifyListeners() {
+        if (notifyingThread != null) {
             return;
         }
-        teller = Thread.currentThread();
+        notifyingThread = Thread.currentThread();
         try {
-            while (!state.turns.changeWaits()) {
+            while (!state.access.changeWaits()) {
                 long lsn = state.tail.durableLsn();
-                WalException cause = state.life.failure();
+                WalException cause = state.lifecycle.failure();
                 if (!pending.isEmpty() && complete()) {
                     continue;
                 }
-                if (lsn > toldLsn) {
-                    toldLsn = lsn;
+                if (lsn > notifiedLsn) {
+                    notifiedLsn = lsn;
                     each(listener -> listener.onDurable(lsn));
-                } else if (cause != null && !poisonTold) {
-                    poisonTold = true;
+                } else if (cause != null && !poisonNotified) {
+                    poisonNotified = true;
                     each(listener -> listener.onPoisoned(cause));
                 } else {
                     return;
                 }
             }
         } finally {
-            teller = null;
+            notifyingThread = null;
             state.changed.signalAll();
         }
     }
 
     /** Returns whether there were futures to complete. */
     private boolean complete() {
-        WalException cause = state.life.failure();
+        WalException cause = state.lifecycle.failure();
         List<PendingAppends.Pending> done = pending.takeDone(state.tail.writtenLsn(), state.tail.durableLsn());
         List<PendingAppends.Pending> failed = cause == null ? List.of() : pending.takeAll();
         if (done.isEmpty() && failed.isEmpty()) {
@@ -117,11 +120,11 @@ final class DurableNotifier {
         return true;
     }
 
-    private interface News {
+    private interface Notification {
         void to(DurableListener listener);
     }
 
-    private void each(News news) {
+    private void each(Notification notification) {
         if (listeners.isEmpty()) {
             return;
         }
@@ -129,9 +132,9 @@ final class DurableNotifier {
         try {
             for (DurableListener listener : listeners) {
                 try {
-                    news.to(listener);
+                    notification.to(listener);
                 } catch (RuntimeException | Error e) {
-                    LOG.error("a listener failed; the log goes on", e);
+                    LOG.error("a listener failed; the log continues", e);
                 }
             }
         } finally {

@@ -58,16 +58,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An open log: creates its parts, passes each call to the part that is responsible, and closes the parts in order. The methods of the
- * same names in {@code Wal} document the contracts. All public methods are thread-safe, and are called without the mutex.
+ * An open log: creates its parts, passes each call to the part that is responsible, and closes the parts in order. The methods
+ * of the same names in {@code Wal} document the contracts. All public methods are thread-safe, and are called without the
+ * mutex.
  */
 public final class Engine {
     private static final Logger LOG = LoggerFactory.getLogger(Engine.class);
 
     private final RecoveryReport report;
     final EngineState state; // not private, for tests
-    private final BatchAppender intake;
-    private final DurableNotifier listeners;
+    private final BatchAppender appender;
+    private final DurableNotifier notifier;
     private final GroupWriter writer;
     private final RecordReader reader;
     private final SegmentChanges changes;
@@ -80,11 +81,11 @@ public final class Engine {
     private final SegmentFiles files;
     private final Checkpoints checkpoints;
     private final WriteGroups groups;
-    private final SyncThread threads;
+    private final SyncThread syncThread;
     private final @Nullable ExecutorService background; // null: work is done in the calling thread
     private final @Nullable ScheduledExecutorService syncTimer;
     private final List<Scrubber> scrubs = new CopyOnWriteArrayList<>();
-    private @Nullable Scrubber ownScrub; // set before the log is used
+    private @Nullable Scrubber configuredScrub; // set before the log is used
 
     // ---- opening
 
@@ -135,19 +136,19 @@ public final class Engine {
                 recovered.openSegments());
         this.files = new SegmentFiles(state, recovered.nextSegmentId(), background);
         this.groups = new WriteGroups(options);
-        this.listeners = new DurableNotifier(state);
-        SegmentRoller rolling = new SegmentRoller(state, files);
-        this.writer = new GroupWriter(state, files, groups, rolling, listeners);
+        this.notifier = new DurableNotifier(state);
+        SegmentRoller roller = new SegmentRoller(state, files);
+        this.writer = new GroupWriter(state, files, groups, roller, notifier);
         state.attach(writer);
         SegmentReplacement replacement = new SegmentReplacement(state, files);
-        ExclusiveChanges exclusive = new ExclusiveChanges(state, files, writer, listeners);
+        ExclusiveChanges exclusive = new ExclusiveChanges(state, files, writer, notifier);
         this.checkpoints = new Checkpoints(state);
-        this.changes = new SegmentChanges(state, files, listeners, replacement, exclusive, checkpoints);
+        this.changes = new SegmentChanges(state, files, notifier, replacement, exclusive, checkpoints);
         this.transfers = new SegmentTransfers(state, files, replacement, exclusive, changes, checkpoints);
         SegmentChanges rolls = changes;
-        this.threads =
-                new SyncThread(state, files, groups, rolling, listeners, writer, () -> rolls.rollByAge(rolling::isOld));
-        this.intake = new BatchAppender(state, files, groups, rolling, listeners, writer, threads);
+        this.syncThread =
+                new SyncThread(state, files, groups, roller, notifier, writer, () -> rolls.rollByAge(roller::isOld));
+        this.appender = new BatchAppender(state, files, groups, roller, notifier, writer, syncThread);
         this.reader = new RecordReader(state, writer);
         this.repair = new OnlineRepair(state, files, exclusive, changes, replacement);
         this.compactor = new Compactor(state, files, changes, reader);
@@ -163,16 +164,16 @@ public final class Engine {
 
     /** If this fails, {@link #release} must follow. */
     private void start(WalOptions options, Arena mappings) throws WalException {
-        files.giveBack(mappings);
+        files.unmap(mappings);
         if (background != null) {
-            threads.start();
+            syncThread.start();
         }
         if (syncTimer != null && options.durability() instanceof Durability.Interval(Duration period, long _)) {
             long nanos = TimeUnit.NANOSECONDS.convert(period);
-            Future<?> _ = syncTimer.scheduleWithFixedDelay(threads::syncByTimer, nanos, nanos, TimeUnit.NANOSECONDS);
+            Future<?> _ = syncTimer.scheduleWithFixedDelay(syncThread::syncByTimer, nanos, nanos, TimeUnit.NANOSECONDS);
         }
-        if (background != null && options.scrubbing() instanceof Scrubbing.Every pace) {
-            ownScrub = scrub(pace, finding -> {});
+        if (background != null && options.scrubbing() instanceof Scrubbing.Every schedule) {
+            configuredScrub = scrub(schedule, finding -> {});
         }
         state.mutex.lock();
         try {
@@ -192,15 +193,16 @@ public final class Engine {
                                         ? " is in use by this process: close that log, or use another directory"
                                         : " is in use by another process: stop it, or use another directory"),
                         locked);
-            case StorageFullException full -> noRoom(storage, full);
+            case StorageFullException full -> noSpace(storage, full);
             case UnknownOutcomeException unknown
-            when unknown.getCause() instanceof StorageFullException full -> noRoom(storage, full);
+            when unknown.getCause() instanceof StorageFullException full -> noSpace(storage, full);
             default -> new WalIoException("cannot open " + storage.describe() + ": " + failure, failure);
         };
     }
 
-    private static WalException noRoom(Storage storage, StorageFullException full) {
-        return new WalStorageFullException("no room to open " + storage.describe() + ": " + full.getMessage(), full);
+    private static WalException noSpace(Storage storage, StorageFullException full) {
+        return new WalStorageFullException(
+                "no disk space to open " + storage.describe() + ": " + full.getMessage(), full);
     }
 
     private static void closeQuietly(@Nullable Closeable lock, Storage storage) {
@@ -220,27 +222,27 @@ public final class Engine {
     // ---- appending
 
     public long append(BatchRecords batch) throws WalException {
-        return intake.append(batch);
+        return appender.append(batch);
     }
 
     public long append(BatchRecords batch, Acknowledge when) throws WalException {
         return switch (when) {
-            case ENQUEUED -> intake.enqueue(batch);
-            case WRITTEN -> intake.append(batch, false);
-            case DURABLE -> intake.append(batch, true);
+            case ENQUEUED -> appender.enqueue(batch);
+            case WRITTEN -> appender.append(batch, false);
+            case DURABLE -> appender.append(batch, true);
         };
     }
 
     public CompletableFuture<Long> appendAsync(BatchRecords batch, Acknowledge when) throws WalException {
         return switch (when) {
-            case ENQUEUED -> CompletableFuture.completedFuture(intake.enqueue(batch));
-            case WRITTEN -> intake.enqueue(batch, false);
-            case DURABLE -> intake.enqueue(batch, true);
+            case ENQUEUED -> CompletableFuture.completedFuture(appender.enqueue(batch));
+            case WRITTEN -> appender.enqueue(batch, false);
+            case DURABLE -> appender.enqueue(batch, true);
         };
     }
 
     public long stage(BatchRecords batch) throws WalException {
-        return intake.stage(batch);
+        return appender.stage(batch);
     }
 
     public void awaitDurable(long lsn) throws WalException {
@@ -270,7 +272,7 @@ public final class Engine {
     }
 
     public void addDurableListener(DurableListener listener) {
-        listeners.add(listener);
+        notifier.add(listener);
     }
 
     // ---- reading
@@ -366,13 +368,13 @@ public final class Engine {
     }
 
     /** Starts to verify the sealed segments in the background. */
-    public Scrubber scrub(Scrubbing.Every pace, ScrubListener listener) throws WalException {
+    public Scrubber scrub(Scrubbing.Every schedule, ScrubListener listener) throws WalException {
         state.mutex.lock();
         try {
-            if (state.life.isClosing() || state.life.isClosed()) {
+            if (state.lifecycle.isClosing() || state.lifecycle.isClosed()) {
                 throw new WalClosedException("the log in " + state.storage.describe() + " is closed");
             }
-            Scrubber scrub = new Scrubber(state, pace, listener);
+            Scrubber scrub = new Scrubber(state, schedule, listener);
             scrubs.removeIf(Scrubber::hasEnded);
             scrubs.add(scrub);
             scrub.start();
@@ -383,10 +385,10 @@ public final class Engine {
     }
 
     public WalStats stats() {
-        ScrubCoverage scrub = ownScrub == null ? ScrubCoverage.NONE : ownScrub.coverage();
+        ScrubCoverage scrub = configuredScrub == null ? ScrubCoverage.NONE : configuredScrub.coverage();
         state.mutex.lock();
         try {
-            return state.counters.stats(state, groups.figures(), scrub);
+            return state.counters.stats(state, groups.stats(), scrub);
         } finally {
             state.mutex.unlock();
         }
@@ -395,23 +397,23 @@ public final class Engine {
     // ---- closing
 
     public void close() throws WalException {
-        boolean observes = state.mutex.isHeldByCurrentThread();
+        boolean calledByObserver = state.mutex.isHeldByCurrentThread();
         boolean poisoned;
         state.mutex.lock();
         try {
-            if (observes || (compactor.isOfThisThread() && !listeners.iTell())) {
+            if (calledByObserver || (compactor.runsInCurrentThread() && !notifier.isNotifyingThread())) {
                 throw new IllegalStateException("the log in " + state.storage.describe()
                         + " cannot be closed by its own observer, or by a filter or listener of its compaction:"
                         + " close it when that has returned");
             }
-            if (state.life.isClosing()) {
-                while (!state.life.isReleased() && !listeners.iTell()) {
+            if (state.lifecycle.isClosing()) {
+                while (!state.lifecycle.isReleased() && !notifier.isNotifyingThread()) {
                     state.changed.awaitUninterruptibly();
                 }
                 return;
             }
-            state.life.beginClosing();
-            poisoned = state.life.failure() != null;
+            state.lifecycle.beginClosing();
+            poisoned = state.lifecycle.failure() != null;
         } finally {
             state.mutex.unlock();
         }
@@ -422,7 +424,7 @@ public final class Engine {
         } finally {
             release();
         }
-        WalException cause = state.life.failure();
+        WalException cause = state.lifecycle.failure();
         if (cause != null && state.tail.durableLsn() < state.endLsn()) {
             throw new WalPoisonedException(
                     "closed " + state.storage.describe() + ", but of what was appended only the LSNs below "
@@ -444,7 +446,7 @@ public final class Engine {
     private void release() throws WalException {
         state.mutex.lock();
         try {
-            state.life.close();
+            state.lifecycle.close();
             state.changed.signalAll();
             state.work.signalAll();
         } finally {
@@ -455,7 +457,7 @@ public final class Engine {
         }
         if (background != null) {
             background.shutdown();
-            if (!files.isOfThisThread()) { // otherwise a listener that it tells has closed the log
+            if (!files.runsInCurrentThread()) { // otherwise a listener that it called has closed the log
                 background.close();
             }
         }
@@ -464,7 +466,7 @@ public final class Engine {
         scrubs.forEach(Scrubber::close);
         repair.close();
         compactor.close();
-        intake.close();
+        appender.close();
         checkpoints.close();
         state.segments.all().forEach(Segment::retire);
         try (state.storage;
@@ -475,7 +477,7 @@ public final class Engine {
         } finally {
             state.mutex.lock();
             try {
-                state.life.release();
+                state.lifecycle.release();
                 state.changed.signalAll();
             } finally {
                 state.mutex.unlock();
@@ -487,7 +489,7 @@ public final class Engine {
     private void awaitWriters() {
         state.mutex.lock();
         try {
-            while (writer.hasThreadsWriting() || threads.othersRun()) {
+            while (writer.hasThreadsWriting() || syncThread.runsInAnotherThread()) {
                 state.changed.awaitUninterruptibly();
             }
         } finally {

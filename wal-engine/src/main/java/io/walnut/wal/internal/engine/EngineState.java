@@ -12,49 +12,51 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the parts of an open log share: one lock, and the owners of the state that it guards.
+ * The state that the parts of an open log share, and the mutex that guards it.
  *
- * <p>A thread that has taken a group of batches owns its bytes, and its place in the segment, until it is written. A thread that
- * has taken an exclusive turn ({@link ExclusiveAccess}) owns the tail while nothing is in flight. Both may release the mutex meanwhile. The
- * background owns full segments that are not sealed yet, and the manifest, while it has tasks; a change of the segments waits for
- * both.
+ * <p>Three kinds of owners may release the mutex while they do I/O. A thread that has taken a group of batches owns the group's
+ * bytes and its place in the segment until it is written. A thread with {@link ExclusiveAccess} owns the tail, and no write is in
+ * flight meanwhile. The background thread, while it has tasks, owns the manifest and the full segments that are not sealed yet. A
+ * change of the segments waits for all of them.
  *
  * <pre>
- *  state                    means                            set by                           waited for by
- *  -----------------------  -------------------------------  -------------------------------  ---------------------------------
- *  Turns.isExclusive        one thread owns the tail         a thread that only syncs; a      threads that want to write, sync
- *                                                            change that has its turn         or change; the log's own thread
- *  Turns.changeWaits        changes wait or run              each change, until its end       appends, and further news for
- *                                                                                             listeners
- *  SegmentFiles.isBusy      the background owns full         each task, until its end         a change
- *                           segments and the manifest
- *  NextSegment.isPreparing  the next segment file is being   the task that prepares it        an append that needs a new segment
- *                           prepared, one of the tasks
- *  SegmentFiles             full segments are not sealed,    the background if there was no   nobody: the log's own thread and
- *  .isSealingBehind         or sealed and not listed         room; a change until it lists    the next preparation try again
- *  Life.isClosing           the log is being closed          the first close                  nobody; see released
- *  Life.isClosed            no further appends or changes    the last change                  readers that wait for records
- *  Life.isReleased          the directory is free            the end of a close               a second close
+ *  state               means                            set by                          waited for by
+ *  ------------------  -------------------------------  ------------------------------  --------------------------------
+ *  ExclusiveAccess     one thread owns the tail         a thread that only syncs; a     threads that want to write, sync
+ *  .isExclusive                                         running change                  or change; the sync thread
+ *  ExclusiveAccess     changes wait or run              each change, until its end      appends; further notifications
+ *  .changeWaits                                                                         of listeners
+ *  SegmentFiles        the background owns full         each task, until its end        a change
+ *  .isBusy             segments and the manifest
+ *  NextSegment         a background task is preparing   that task                       an append that needs a new
+ *  .isPreparing        the next segment file                                            segment
+ *  SegmentFiles        full segments are not sealed,    the background if the disk is   no thread: the sync thread and
+ *  .isSealingBehind    or sealed and not listed         full; a change until it lists   the next preparation try again
+ *  Lifecycle           the log is being closed          the first close                 no thread; see isReleased
+ *  .isClosing
+ *  Lifecycle.isClosed  no further appends or changes    the last change                 readers that wait for records
+ *  Lifecycle           the directory is unlocked        the end of a close              a second close
+ *  .isReleased
  * </pre>
  *
- * Threads wait on {@link #changed}, the log's own thread on {@link #work}.
+ * The sync thread waits on {@link #work}, and all other threads on {@link #changed}.
  */
 final class EngineState {
-    /** The threads that append, as seen from here. */
-    interface Appenders {
-        Appenders NONE = new Appenders() {
+    /** The operations of {@link GroupWriter} that are needed when the log is poisoned. */
+    interface Writers {
+        Writers NONE = new Writers() {
             @Override
             public void wakeAll() {}
 
             @Override
-            public void tellUnlessWriting() {}
+            public void notifyUnlessWriting() {}
         };
 
-        /** Wakes all that wait for their records, to find that the log has failed. */
+        /** Wakes all threads that wait for their records, so that they see the failure. */
         void wakeAll();
 
-        /** Tells listeners what is new, unless a thread is writing, which will do so. */
-        void tellUnlessWriting();
+        /** Notifies listeners, unless a thread is writing and will do so afterwards. */
+        void notifyUnlessWriting();
     }
 
     final Storage storage;
@@ -63,13 +65,13 @@ final class EngineState {
     final ReentrantLock mutex = new ReentrantLock();
     final Condition changed = mutex.newCondition();
     final Condition work = mutex.newCondition();
-    final Lifecycle life;
+    final Lifecycle lifecycle;
     final Tail tail;
     final SegmentList segments;
     final OpenSegments openSegments;
-    final ExclusiveAccess turns = new ExclusiveAccess();
+    final ExclusiveAccess access = new ExclusiveAccess();
     final Counters counters = new Counters();
-    private Appenders appenders = Appenders.NONE;
+    private Writers writers = Writers.NONE;
 
     EngineState(
             Storage storage,
@@ -83,29 +85,29 @@ final class EngineState {
         this.storage = storage;
         this.options = options;
         this.log = log;
-        this.life = new Lifecycle(storage);
+        this.lifecycle = new Lifecycle(storage);
         this.tail = new Tail(endLsn);
         this.segments = new SegmentList(startLsn, segments);
     }
 
     /** To be called before the log is used. */
-    void attach(Appenders threads) {
-        appenders = threads;
+    void attach(Writers writers) {
+        this.writers = writers;
     }
 
-    Appenders appenders() {
-        return appenders;
+    Writers writers() {
+        return writers;
     }
 
     /**
-     * Stops all writing for good, because it is not known what is on the disk. Called with the mutex. The caller tells the
-     * listeners afterwards, when it holds no turn.
+     * Stops all writing permanently, because it is not known what is on the disk. Called with the mutex. The caller notifies
+     * the listeners afterwards, when it no longer has exclusive access.
      */
     void poison(WalException error) {
-        boolean first = life.fail(error);
+        boolean first = lifecycle.fail(error);
         changed.signalAll();
         work.signalAll();
-        appenders.wakeAll();
+        writers.wakeAll();
         if (first) {
             try {
                 options.observer().poisoned(error);

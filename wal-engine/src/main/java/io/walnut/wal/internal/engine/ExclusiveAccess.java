@@ -4,9 +4,9 @@ package io.walnut.wal.internal.engine;
 final class ExclusiveAccess {
     private boolean exclusive;
     private int changes;
-    private boolean tellerChanges;
+    private boolean hasChangeByListener;
 
-    /** Whether one thread owns the tail: nobody else writes, syncs or changes segments. */
+    /** Whether one thread owns the tail, so that no other thread writes, syncs or changes segments. */
     boolean isExclusive() {
         return exclusive;
     }
@@ -22,16 +22,16 @@ final class ExclusiveAccess {
     /**
      * Announces a change of the segments, so that appends cannot keep it waiting forever.
      *
-     * @param byTeller whether the calling thread is the one that tells listeners
+     * @param byListener whether the calling thread is the one that notifies listeners
      */
-    void beginChange(boolean byTeller) {
+    void beginChange(boolean byListener) {
         changes++;
-        tellerChanges |= byTeller;
+        hasChangeByListener |= byListener;
     }
 
-    void endChange(boolean byTeller) {
+    void endChange(boolean byListener) {
         changes--;
-        tellerChanges &= !byTeller;
+        hasChangeByListener &= !byListener;
     }
 
     /** Whether a change waits or runs. */
@@ -40,7 +40,7 @@ final class ExclusiveAccess {
     }
 
     /** Whether one of the changes was called by a listener. */
-    boolean tellerChanges() {
-        return tellerChanges;
+    boolean hasChangeByListener() {
+        return hasChangeByListener;
     }
 }

@@ -13,13 +13,13 @@ final class ExclusiveChanges {
     private final EngineState state;
     private final SegmentFiles files;
     private final GroupWriter writer;
-    private final DurableNotifier listeners;
+    private final DurableNotifier notifier;
 
-    ExclusiveChanges(EngineState state, SegmentFiles files, GroupWriter writer, DurableNotifier listeners) {
+    ExclusiveChanges(EngineState state, SegmentFiles files, GroupWriter writer, DurableNotifier notifier) {
         this.state = state;
         this.files = files;
         this.writer = writer;
-        this.listeners = listeners;
+        this.notifier = notifier;
     }
 
     /** Runs with the mutex held throughout. */
@@ -35,27 +35,27 @@ final class ExclusiveChanges {
     }
 
     /**
-     * Waits for its turn and runs a change. Called without the mutex.
+     * Waits for exclusive access and runs a change. Called without the mutex.
      *
      * @param what for messages, such as "a roll"
      */
     void run(String what, Change change) throws WalException {
         state.mutex.lock();
-        boolean byTeller = listeners.iTell();
-        state.turns.beginChange(byTeller);
+        boolean byListener = notifier.isNotifyingThread();
+        state.access.beginChange(byListener);
         try {
             quiesce();
-            state.turns.takeExclusive();
+            state.access.takeExclusive();
             try {
                 runNow(what, change);
             } finally {
-                state.turns.endExclusive();
+                state.access.endExclusive();
                 writer.handOver();
             }
         } finally {
-            state.turns.endChange(byTeller);
+            state.access.endChange(byListener);
             state.changed.signalAll();
-            listeners.tell();
+            notifier.notifyListeners();
             state.mutex.unlock();
         }
     }
@@ -63,9 +63,11 @@ final class ExclusiveChanges {
     /** Writes and waits until everything is durable and nothing is in progress. */
     private void quiesce() throws WalException {
         while (true) {
-            state.life.checkOpen();
-            boolean busy =
-                    state.turns.isExclusive() || writer.isWriting() || files.isBusy() || listeners.someoneElseTells();
+            state.lifecycle.checkOpen();
+            boolean busy = state.access.isExclusive()
+                    || writer.isWriting()
+                    || files.isBusy()
+                    || notifier.isAnotherThreadNotifying();
             if (!busy && state.tail.durableLsn() == state.tail.endLsn()) {
                 return;
             }
@@ -94,7 +96,7 @@ final class ExclusiveChanges {
             throw error;
         } catch (StorageFullException e) {
             throw new WalStorageFullException(
-                    what + " in " + state.storage.describe() + " found no room; the log is as it was: "
+                    what + " in " + state.storage.describe() + " failed for lack of disk space; the log is as it was: "
                             + e.getMessage(),
                     e);
         } catch (IOException e) {

@@ -13,8 +13,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a filter leaves of a frame. Takes the frames of a segment one after the other, and verifies each before the filter sees
- * its records. For one thread.
+ * Applies a compaction filter to the frames of a segment, one after the other, and holds the records that remain of the current
+ * one. Each frame is verified before the filter sees its records. For one thread.
  */
 final class FrameFilter implements RecordView {
     private final CompactionFilter filter;
@@ -48,17 +48,17 @@ final class FrameFilter implements RecordView {
             records = ByteBuffer.allocate(frame.recordsBytes()).order(ByteOrder.LITTLE_ENDIAN);
         }
         records.clear();
-        sift();
+        filterRecord();
         while (!frame.isLast() && frame.lsn() + Math.max(1, frame.gap()) < endLsn) {
             frame.advance();
-            sift();
+            filterRecord();
         }
         putGap();
         records.flip();
     }
 
     /** Handles a record or a gap. A gap takes less space than the smallest records that it replaces, so there is always room. */
-    private void sift() throws WalException {
+    private void filterRecord() throws WalException {
         if (frame.gap() > 0) {
             gap += (int) Math.min(frame.gap(), endLsn - frame.lsn());
         } else if (filter.keeps(this)) {

@@ -12,14 +12,14 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the groups of batches that {@link BatchAppender} gathers. A thread that waits for its record writes the next group, if it may,
- * for all whose batches are in it; {@link SyncThread} writes what no thread awaits. Meanwhile other batches gather
- * and, where that pays, other threads write the next groups. Groups may reach the disk in any order, but LSNs become durable in
- * the order of the log.
+ * Writes the groups of batches that {@link BatchAppender} gathers (group commit). A thread that waits for its record writes the
+ * next group on behalf of all threads whose batches are in it. {@link SyncThread} writes the groups that no thread waits for.
+ * Meanwhile more batches gather and, if the next group is large enough, another thread writes it in parallel. Groups may reach
+ * the disk in any order, but LSNs become durable in the order of the log.
  *
  * <p>All methods are called with the mutex, held once, unless they say otherwise. It is released while a group is written.
  */
-final class GroupWriter implements EngineState.Appenders {
+final class GroupWriter implements EngineState.Writers {
     /** A group of this size is written beside others. A smaller one waits for them and grows, which makes fewer writes. */
     private static final long PIPELINED_BYTES = 64 << 10;
 
@@ -33,8 +33,8 @@ final class GroupWriter implements EngineState.Appenders {
     private final Tail tail;
     private final SegmentFiles files;
     private final WriteGroups groups;
-    private final SegmentRoller rolling;
-    private final DurableNotifier listeners;
+    private final SegmentRoller roller;
+    private final DurableNotifier notifier;
     private final boolean syncsEach;
     private final WalObserver observer;
     private final long pipelinedBytes;
@@ -44,17 +44,13 @@ final class GroupWriter implements EngineState.Appenders {
     private @Nullable WritePipeline pipeline;
 
     GroupWriter(
-            EngineState state,
-            SegmentFiles files,
-            WriteGroups groups,
-            SegmentRoller rolling,
-            DurableNotifier listeners) {
+            EngineState state, SegmentFiles files, WriteGroups groups, SegmentRoller roller, DurableNotifier notifier) {
         this.state = state;
         this.tail = state.tail;
         this.files = files;
         this.groups = groups;
-        this.rolling = rolling;
-        this.listeners = listeners;
+        this.roller = roller;
+        this.notifier = notifier;
         this.window = new JoinWindow(state);
         this.toWake = new WaitersToWake(state.mutex);
         this.pipelinedBytes = Math.min(PIPELINED_BYTES, state.options.segmentBytes() / PIPELINED_PART);
@@ -80,23 +76,23 @@ final class GroupWriter implements EngineState.Appenders {
         await(lsn, syncsEach);
     }
 
-    /** Releases the mutex for good, so that a thread whose record is done need not take it again. */
+    /** Returns without the mutex, so that a thread whose record is done need not take it again. */
     void awaitAndUnlock(long lsn, boolean durably) throws WalException {
-        int cuts = tail.cuts();
+        int truncations = tail.truncations();
         boolean locked = true;
         boolean interrupted = false;
         WriteGroup parked = null;
         try {
-            while (!reached(lsn, durably, cuts)) {
+            while (!reached(lsn, durably, truncations)) {
                 if (!locked) {
                     state.mutex.lock();
                     locked = true;
-                    if (parked != null && Thread.currentThread().equals(parked.heir)) {
-                        parked.heir = null;
+                    if (parked != null && Thread.currentThread().equals(parked.nextWriter)) {
+                        parked.nextWriter = null;
                     }
                     continue;
                 }
-                state.life.checkOpen();
+                state.lifecycle.checkOpen();
                 WriteGroup own = groups.of(lsn);
                 if (mayWrite(durably)) {
                     write(durably || isSyncDue());
@@ -121,14 +117,14 @@ final class GroupWriter implements EngineState.Appenders {
     }
 
     /**
-     * Ends a write of the calling thread if it is the log's own and a listener waits in it: nobody else would. Returns whether
-     * there was one.
+     * Completes one write in flight if the caller is the sync thread. A listener that waits in that thread must do this,
+     * because no other thread can. Returns whether there was such a write.
      */
     boolean endOwnWrite() throws WalException {
         return pipeline != null && pipeline.endOwn();
     }
 
-    /** When a listener in the log's own thread closes a log that has failed, nothing may be written afterwards. */
+    /** When a listener in the sync thread closes a log that has failed, nothing may be written afterwards. */
     void abandonOwnWrites() {
         WritePipeline own = pipeline;
         if (own != null) {
@@ -136,13 +132,13 @@ final class GroupWriter implements EngineState.Appenders {
         }
     }
 
-    /** The writes of the log's own thread, before that begins any. */
+    /** Registers the pipeline of the sync thread, before that thread begins any write. */
     void use(WritePipeline writes) {
         pipeline = writes;
     }
 
-    private boolean reached(long lsn, boolean durably, int cuts) {
-        return (durably ? tail.durableLsn() : tail.writtenLsn()) > lsn || cuts != tail.cuts();
+    private boolean reached(long lsn, boolean durably, int truncations) {
+        return (durably ? tail.durableLsn() : tail.writtenLsn()) > lsn || truncations != tail.truncations();
     }
 
     // ---- who writes, and when
@@ -153,7 +149,7 @@ final class GroupWriter implements EngineState.Appenders {
      * @param evenNothing whether it would also only sync
      */
     boolean mayWrite(boolean evenNothing) {
-        if (state.turns.isExclusive() || window.isOpen() || state.life.failure() != null) {
+        if (state.access.isExclusive() || window.isOpen() || state.lifecycle.failure() != null) {
             return false;
         }
         WriteGroup next = groups.next();
@@ -165,7 +161,7 @@ final class GroupWriter implements EngineState.Appenders {
                 && next != null
                 && inFlight < state.options.writesInFlight()
                 && next.padded() >= pipelinedBytes
-                && !rolling.needsSegment(next.padded()); // a header proves that everything before it is durable
+                && !roller.needsSegment(next.padded()); // a header proves that everything before it is durable
     }
 
     /** Whether groups are being written. */
@@ -190,19 +186,19 @@ final class GroupWriter implements EngineState.Appenders {
 
     /** Whether a future is completed by the next sync. */
     boolean wantsSync() {
-        return listeners.pending().wantSync(tail.durableLsn());
+        return notifier.pending().wantSync(tail.durableLsn());
     }
 
     /** Whether the next group may wait a little for more batches. */
     boolean mayLinger() {
         return !syncsEach
-                && listeners.pending().isEmpty()
+                && notifier.pending().isEmpty()
                 && groups.nextGathers()
                 && groups.waitingBytes() < LINGER_BYTES;
     }
 
     /** Waits a moment for more batches if that makes fewer writes. */
-    void letOthersJoin() {
+    void awaitMoreBatches() {
         if (syncsEach && !isWriting()) {
             window.await(groups);
         }
@@ -223,19 +219,19 @@ final class GroupWriter implements EngineState.Appenders {
     /** Writes the next group, or only syncs if there is none. The caller has checked {@link #mayWrite}. */
     void write(boolean sync) throws WalException {
         try {
-            letOthersJoin();
-            state.life.checkOpen(); // the background may have poisoned the log, and the directory may be free
+            awaitMoreBatches();
+            state.lifecycle.checkOpen(); // the background may have poisoned the log, and the directory may be free
             WriteGroup group = groups.next();
             if (group == null) {
                 syncActive();
             } else {
                 begin(group, sync || isSyncDue());
-                end(group, outside(Objects.requireNonNull(group.segment), group));
+                end(group, runUnlocked(Objects.requireNonNull(group.segment), group));
             }
         } catch (RuntimeException | Error e) {
             throw defect(e);
         } finally {
-            announce();
+            afterWrite();
         }
     }
 
@@ -246,13 +242,13 @@ final class GroupWriter implements EngineState.Appenders {
             return; // nothing was ever written
         }
         long written = tail.writtenLsn();
-        state.turns.takeExclusive();
+        state.access.takeExclusive();
         try {
-            long nanos = outside(segment, segment.file()::sync);
+            long nanos = runUnlocked(segment, segment.file()::sync);
             state.counters.synced(nanos);
             observer.synced(nanos);
         } finally {
-            state.turns.endExclusive();
+            state.access.endExclusive();
         }
         tail.synced(written);
     }
@@ -262,9 +258,9 @@ final class GroupWriter implements EngineState.Appenders {
         Segment full = null;
         // Checked again, because time has passed. If other groups are in flight, there is room for this one, however
         // old the segment is.
-        if (!isWriting() && rolling.needsSegment(group.padded())) {
+        if (!isWriting() && roller.needsSegment(group.padded())) {
             full = tail.active();
-            group.header = rolling.begin();
+            group.header = roller.begin();
             group.afterFull = full != null;
         }
         groups.takeNext();
@@ -320,7 +316,7 @@ final class GroupWriter implements EngineState.Appenders {
     }
 
     /** Runs I/O without the mutex and returns how long it took. If it fails, the log is poisoned. */
-    long outside(Segment segment, Uninterrupted.Io io) throws WalException {
+    long runUnlocked(Segment segment, Uninterrupted.Io io) throws WalException {
         Throwable failure = null;
         threadsWriting++;
         state.mutex.unlock();
@@ -348,18 +344,18 @@ final class GroupWriter implements EngineState.Appenders {
 
     // ---- afterwards
 
-    /** After a write, successful or not: wakes the next writer and the threads that waited for the group, and tells listeners. */
-    void announce() {
+    /** After a write, successful or not: wakes the next writer and the threads that waited for the group, and notifies listeners. */
+    void afterWrite() {
         handOver();
         toWake.wake();
-        listeners.tell();
+        notifier.notifyListeners();
     }
 
     /** Lets another thread write what is next. */
     void handOver() {
         state.changed.signalAll();
         WriteGroup next = groups.next();
-        if (next != null && mayWrite(false) && !next.appointHeir()) {
+        if (next != null && mayWrite(false) && !next.wakeNextWriter()) {
             state.work.signal();
         }
     }
@@ -370,9 +366,9 @@ final class GroupWriter implements EngineState.Appenders {
     }
 
     @Override
-    public void tellUnlessWriting() {
+    public void notifyUnlessWriting() {
         if (!isWriting()) {
-            listeners.tell();
+            notifier.notifyListeners();
         }
     }
 

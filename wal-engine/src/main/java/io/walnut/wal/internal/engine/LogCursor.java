@@ -23,7 +23,7 @@ final class LogCursor implements TailCursor {
     private final FrameReader frame = new FrameReader();
     private long next;
     private long end; // records of the frame below it may be read
-    private int cuts; // valid while the log's counter of cuts has this value
+    private int truncations; // valid while the log's counter of cuts has this value
     private @Nullable Segment segment; // that holds the frame
     private boolean retained;
     private boolean closed;
@@ -36,7 +36,7 @@ final class LogCursor implements TailCursor {
      * A cursor over a part of the log.
      *
      * @param toLsn the cursor ends here
-     * @param skipped is told of each gap that a compaction left and the cursor has passed. A gap may be reported in parts
+     * @param skipped receives each gap that a compaction left and the cursor has passed. A gap may be reported in parts
      */
     LogCursor(RecordReader log, long fromLsn, long toLsn, Consumer<Gap> skipped) {
         this.log = log;
@@ -48,7 +48,7 @@ final class LogCursor implements TailCursor {
     @Override
     public boolean next() throws WalException {
         do {
-            if (next < end && cuts == log.cuts()) {
+            if (next < end && truncations == log.truncations()) {
                 advance();
             } else if (!enter()) {
                 return false;
@@ -85,26 +85,26 @@ final class LogCursor implements TailCursor {
             if (closed) {
                 throw new IllegalStateException("the cursor is closed");
             }
-            int now = log.cuts();
+            int now = log.truncations();
             long readable = Math.min(bound, log.readableLsn());
             if (next >= readable) {
                 return false;
             }
-            boolean follows = segment != null && now == cuts && next == frame.endLsn() && !log.isTrimmed(next);
+            boolean follows = segment != null && now == truncations && next == frame.endLsn() && !log.isTrimmed(next);
             end = 0;
             try {
                 if (!follows || !follow()) {
                     find();
                 }
             } catch (WalRangeException e) {
-                if (now == log.cuts() && next < log.readableLsn()) {
+                if (now == log.truncations() && next < log.readableLsn()) {
                     throw e;
                 }
                 continue; // truncated while we looked for the end
             }
             end = Math.min(readable, Math.min(frame.endLsn(), segmentOfFrame().endLsn()));
-            cuts = now;
-            if (now == log.cuts() && next < end) { // otherwise the log is being truncated
+            truncations = now;
+            if (now == log.truncations() && next < end) { // otherwise the log is being truncated
                 return true;
             }
         }

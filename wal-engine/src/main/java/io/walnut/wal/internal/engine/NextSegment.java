@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file of the next segment, prepared before it is needed, and the ids of segments. It is reserved or filled with zeros, and synced, and
- * its directory entry is durable. If there is a spare file of a trimmed segment, that is recycled: writing over allocated blocks
- * makes a sync fast.
+ * Prepares the file of the next segment before it is needed, and assigns segment ids. The file is reserved or filled with
+ * zeros, and both the file and its directory entry are synced. If there is a spare file of a trimmed segment, it is recycled,
+ * because writing over allocated blocks makes a sync fast.
  *
  * <p>Called with the log's mutex, except for {@link #prepare}.
  */
@@ -90,7 +90,7 @@ final class NextSegment {
 
     /** Returns the id for {@link #prepare}, or -1 if there is nothing to do. */
     long beginPreparing() {
-        if (prepared != null || preparing || state.life.isClosed()) {
+        if (prepared != null || preparing || state.lifecycle.isClosed()) {
             return -1;
         }
         preparing = true;
@@ -107,7 +107,7 @@ final class NextSegment {
         String spare;
         state.mutex.lock();
         try {
-            if (state.life.isClosed()) { // the directory may belong to another log by now
+            if (state.lifecycle.isClosed()) { // the directory may belong to another log by now
                 preparing = false;
                 state.changed.signalAll();
                 return;
@@ -216,14 +216,14 @@ final class NextSegment {
                 return true;
             }
         } catch (IOException e) {
-            LOG.debug("looking at {}", name, e);
+            LOG.debug("cannot check whether {} has other links", name, e);
         }
         return false;
     }
 
     /**
-     * To be called before LSNs are taken back. A recycled file holds frames above the new end of the log, which would look as if
-     * they had been durable. Durable on return.
+     * To be called before a truncation, reset or adoption. A recycled file holds frames above the new end of the log, which
+     * would look as if they had been durable. Durable on return.
      */
     void dropRecycled() throws IOException {
         if (prepared != null && prepared.recycled) {
@@ -235,7 +235,7 @@ final class NextSegment {
 
     void dropSpares() {
         for (String spare = spares.pollFirst(); spare != null; spare = spares.pollFirst()) {
-            SmallFiles.deleteUseless(state.storage, spare);
+            SmallFiles.deleteQuietly(state.storage, spare);
         }
     }
 
@@ -250,7 +250,7 @@ final class NextSegment {
             } catch (IOException e) {
                 LOG.debug("closing {}", name, e);
             }
-            SmallFiles.deleteUseless(state.storage, name);
+            SmallFiles.deleteQuietly(state.storage, name);
         }
     }
 

@@ -1,7 +1,6 @@
 package io.walnut.wal.internal.engine;
 
 import io.walnut.wal.LsnRange;
-import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalIoException;
@@ -23,9 +22,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Replaces a damaged segment while the log is open, by the rules of a recovery: its good frames and those of a copy are written
- * to a new file, and the damaged file is set aside as evidence.
+ * to a new file, and the damaged file is quarantined.
  *
- * <p>Appends and reads go on meanwhile ({@link SegmentReplacement}). Only one repair runs at a time.
+ * <p>Appends and reads continue meanwhile ({@link SegmentReplacement}). Only one repair runs at a time.
  */
 final class OnlineRepair {
     private static final Logger LOG = LoggerFactory.getLogger(OnlineRepair.class);
@@ -49,7 +48,7 @@ final class OnlineRepair {
         this.replacement = replacement;
     }
 
-    /** {@link Wal#repair}. */
+    /** Repairs each segment that holds one of the damaged LSNs. */
     synchronized void run(LsnRange damaged, Storage copies) throws WalException {
         checkOpen();
         if (state.segments.all().stream().anyMatch(segment -> !segment.sealed() && holdsSome(segment, damaged))) {
@@ -58,7 +57,7 @@ final class OnlineRepair {
         for (Segment segment : state.segments.all()) {
             if (segment.sealed() && holdsSome(segment, damaged) && segment.retain()) {
                 try {
-                    mend(segment, copies);
+                    repairSegment(segment, copies);
                 } finally {
                     segment.release();
                 }
@@ -73,7 +72,7 @@ final class OnlineRepair {
     private void checkOpen() throws WalException {
         state.mutex.lock();
         try {
-            state.life.checkOpen();
+            state.lifecycle.checkOpen();
         } finally {
             state.mutex.unlock();
         }
@@ -82,7 +81,7 @@ final class OnlineRepair {
     /** Returns when no repair is running. Called when the log is closed, so that no other can begin. */
     synchronized void close() {}
 
-    private void mend(Segment segment, Storage copies) throws WalException {
+    private void repairSegment(Segment segment, Storage copies) throws WalException {
         String name = Segment.name(segment.id());
         List<String> written = new ArrayList<>();
         boolean done = false;
@@ -100,15 +99,15 @@ final class OnlineRepair {
             throw e;
         } catch (StorageFullException e) {
             throw new WalStorageFullException(
-                    "no room to repair " + name + " in " + state.storage.describe() + "; the log is as it was: "
+                    "no disk space to repair " + name + " in " + state.storage.describe() + "; the log is as it was: "
                             + e.getMessage(),
                     e);
         } catch (IOException e) {
             throw new WalIoException(
                     "repairing " + name + " in " + state.storage.describe() + " failed; the log is as it was: " + e, e);
         } finally {
-            if (!done && state.life.failure() == null) {
-                takeBack(name, written);
+            if (!done && state.lifecycle.failure() == null) {
+                deleteWrittenFiles(name, written);
             }
         }
     }
@@ -132,7 +131,8 @@ final class OnlineRepair {
     private void replace(Segment damaged, RepairedSegment good, List<String> written) throws IOException {
         int at = state.segments.all().indexOf(damaged);
         if (at < 0) {
-            takeBack(Segment.name(damaged.id()), written); // trimmed or truncated: nothing is missing any more
+            deleteWrittenFiles(
+                    Segment.name(damaged.id()), written); // trimmed or truncated: nothing is missing any more
             return;
         }
         segments.endTailBefore(damaged);
@@ -150,10 +150,10 @@ final class OnlineRepair {
         replacement.run(at, at + 1, finished);
 
         LOG.info("repaired segment={} lsn={}..{}", damaged.id(), damaged.baseLsn(), damaged.endLsn());
-        segments.setAside(damaged);
+        segments.quarantine(damaged);
     }
 
-    private void takeBack(String name, List<String> written) {
+    private void deleteWrittenFiles(String name, List<String> written) {
         IOException failures = new IOException("what a repair has written could not be deleted");
         written.forEach(temporary -> SmallFiles.deleteIfThere(state.storage, temporary, failures));
         SmallFiles.deleteIfThere(state.storage, name + FileNames.REPORT, failures);

@@ -36,7 +36,7 @@ final class PendingAppends {
     }
 
     /** The log is about to be truncated. Everything that is pending has become durable before. */
-    void beforeCut() {
+    void beforeTruncation() {
         wereDurable.addAll(takeAll());
     }
 

@@ -46,11 +46,11 @@ final class RecordReader {
     }
 
     /** What was read is part of the log while this value stays the same. */
-    int cuts() {
-        return state.tail.cuts();
+    int truncations() {
+        return state.tail.truncations();
     }
 
-    /** Reads and verifies one record below {@link io.walnut.wal.Wal#endLsn()}, durable or not. */
+    /** Reads and verifies one record below the end of the log, durable or not. */
     WalRecord read(long lsn) throws WalException {
         Segment segment = retain(lsn);
         try {
@@ -62,7 +62,7 @@ final class RecordReader {
         }
     }
 
-    /** See {@link io.walnut.wal.Wal#borrow}. */
+    /** Like {@link #read}, but may return a view of the mapped file, which is valid until it is released. */
     ByteBuffer borrow(long lsn, Consumer<Runnable> release) throws WalException {
         Segment segment = retain(lsn);
         boolean lent = false;
@@ -174,7 +174,7 @@ final class RecordReader {
     private void checkClosedForReading() throws WalException {
         state.mutex.lock();
         try {
-            if (state.life.isClosed()) {
+            if (state.lifecycle.isClosed()) {
                 throw new WalClosedException("the log in " + state.storage.describe() + " is closed");
             }
         } finally {
@@ -276,7 +276,7 @@ final class RecordReader {
         state.mutex.lockInterruptibly();
         try {
             while (readableLsn() <= lsn) {
-                state.life.checkOpen();
+                state.lifecycle.checkOpen();
                 if (nanos <= 0) {
                     return false;
                 }

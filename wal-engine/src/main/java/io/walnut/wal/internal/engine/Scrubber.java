@@ -13,17 +13,14 @@ import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Verifies the sealed segments of a log again and again, in a thread of its own. {@link io.walnut.wal.Scrub} is the user's side
- * of it.
- */
+/** Verifies the sealed segments of a log repeatedly, in a thread of its own. Users control it through {@code Scrub}. */
 public final class Scrubber {
     private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
     private static final long PAUSE_AFTER_FAILURE_NANOS = 1_000_000_000;
-    private static final long MOST_NANOS_AT_ONCE = 100_000_000;
+    private static final long MAX_SLEEP_NANOS = 100_000_000;
 
     private final EngineState state;
-    private final Scrubbing.Every pace;
+    private final Scrubbing.Every schedule;
     private final ScrubListener listener;
     private final Thread thread;
     private volatile boolean closed;
@@ -38,9 +35,9 @@ public final class Scrubber {
     private long bytes;
     private long findings;
 
-    Scrubber(EngineState state, Scrubbing.Every pace, ScrubListener listener) {
+    Scrubber(EngineState state, Scrubbing.Every schedule, ScrubListener listener) {
         this.state = state;
-        this.pace = pace;
+        this.schedule = schedule;
         this.listener = listener;
         this.thread = Thread.ofPlatform().daemon().name("wal-scrub").unstarted(this::loop);
     }
@@ -83,7 +80,7 @@ public final class Scrubber {
             while (!closed) {
                 long start = System.nanoTime();
                 attemptPass();
-                sleepUntil(start + TimeUnit.NANOSECONDS.convert(pace.interval()));
+                sleepUntil(start + TimeUnit.NANOSECONDS.convert(schedule.interval()));
             }
         } catch (CancellationException e) {
             LOG.debug("the scrub of {} ends", state.storage.describe());
@@ -109,7 +106,7 @@ public final class Scrubber {
         for (Segment segment : state.segments.all()) {
             if (segment.sealed() && segment.retain()) {
                 try {
-                    new FrameCheck(segment, this::found, this::pace).run();
+                    new FrameCheck(segment, this::found, this::throttle).run();
                 } finally {
                     segment.release();
                 }
@@ -124,7 +121,7 @@ public final class Scrubber {
             passEnded = state.options.nanoClock().getAsLong();
             nanosOfLastPass = passEnded - passBegan;
         }
-        pace(0); // so that an empty log does not make it spin
+        throttle(0); // so that an empty log does not make it spin
     }
 
     private void found(ScrubFinding finding) {
@@ -135,28 +132,28 @@ public final class Scrubber {
                 finding.toLsn(),
                 finding.position(),
                 finding.detail());
-        told(() -> state.options.observer().corrupt(new LsnRange(finding.fromLsn(), finding.toLsn())));
-        told(() -> listener.found(finding));
+        notifySafely(() -> state.options.observer().corrupt(new LsnRange(finding.fromLsn(), finding.toLsn())));
+        notifySafely(() -> listener.found(finding));
         synchronized (this) {
-            findings++; // counted after the listeners were told
+            findings++; // counted after the listeners were notified
         }
     }
 
-    /** A listener that fails does not keep the other from being told. */
-    private static void told(Runnable news) {
+    /** A listener that fails does not keep the other from being notified. */
+    private static void notifySafely(Runnable notification) {
         try {
-            news.run();
+            notification.run();
         } catch (RuntimeException | Error e) {
-            LOG.error("a scrub listener failed; the scrub goes on", e);
+            LOG.error("a scrub listener failed; the scrub continues", e);
         }
     }
 
     /** Waits as long as the rate limit requires after reading so many bytes. */
-    private void pace(int read) {
+    private void throttle(int read) {
         synchronized (this) {
             bytes += read;
         }
-        long nanos = read == 0 ? MOST_NANOS_AT_ONCE : (long) (read * 1e9 / pace.bytesPerSecond());
+        long nanos = read == 0 ? MAX_SLEEP_NANOS : (long) (read * 1e9 / schedule.bytesPerSecond());
         sleepUntil(System.nanoTime() + nanos);
     }
 
@@ -165,7 +162,7 @@ public final class Scrubber {
             if (closed) {
                 throw new CancellationException();
             }
-            LockSupport.parkNanos(this, Math.min(left, MOST_NANOS_AT_ONCE));
+            LockSupport.parkNanos(this, Math.min(left, MAX_SLEEP_NANOS));
         }
         if (closed) {
             throw new CancellationException();

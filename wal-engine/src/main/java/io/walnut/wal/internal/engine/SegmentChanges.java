@@ -1,6 +1,5 @@
 package io.walnut.wal.internal.engine;
 
-import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
@@ -29,7 +28,7 @@ final class SegmentChanges {
     private final EngineState state;
     private final SegmentFiles files;
     private final NextSegment next;
-    private final DurableNotifier listeners;
+    private final DurableNotifier notifier;
     private final SegmentReplacement replacement;
     private final ExclusiveChanges changes;
     private final Checkpoints checkpoints;
@@ -37,20 +36,20 @@ final class SegmentChanges {
     SegmentChanges(
             EngineState state,
             SegmentFiles files,
-            DurableNotifier listeners,
+            DurableNotifier notifier,
             SegmentReplacement replacement,
             ExclusiveChanges changes,
             Checkpoints checkpoints) {
         this.state = state;
         this.files = files;
         this.next = files.next();
-        this.listeners = listeners;
+        this.notifier = notifier;
         this.replacement = replacement;
         this.changes = changes;
         this.checkpoints = checkpoints;
     }
 
-    /** {@link Wal#truncateAfter}. */
+    /** Removes every LSN above {@code lsn}. */
     void truncateAfter(long lsn) throws WalException {
         changes.run("truncating", () -> {
             if (lsn >= state.tail.endLsn() - 1) {
@@ -66,14 +65,15 @@ final class SegmentChanges {
             for (Segment segment : state.segments.all()) {
                 (segment.baseLsn() < end ? kept : dropped).add(segment);
             }
-            // Sealed as a whole, so that the log can go on if the manifest cannot be written. The manifest says where
+            // Sealed as a whole, so that the log can continue if the manifest cannot be written. The manifest says
+            // where
             // it ends.
             sealAll(kept);
             replaceAll(kept, dropped, start, end);
         });
     }
 
-    /** {@link Wal#reset}. */
+    /** Removes all records. The next one gets {@code nextLsn}. */
     void reset(long nextLsn) throws WalException {
         if (nextLsn < 0) {
             throw new IllegalArgumentException("negative LSN " + nextLsn);
@@ -81,7 +81,7 @@ final class SegmentChanges {
         changes.run("a reset", () -> replaceAll(List.of(), state.segments.all(), nextLsn, nextLsn));
     }
 
-    /** {@link Wal#trimBefore}. */
+    /** Makes {@code lsn} the start of the log, and removes the segments below it. */
     void trimBefore(long lsn) throws WalException {
         changes.run("trimming", () -> {
             if (lsn <= state.segments.startLsn()) {
@@ -97,16 +97,16 @@ final class SegmentChanges {
             }
             files.replaceManifest(files.manifest(kept, lsn, state.tail.endLsn()));
             state.segments.replace(lsn, kept);
-            letGo(dropped);
+            recycleOrDelete(dropped);
         });
     }
 
-    /** {@link Wal#roll}. */
+    /** Seals the active segment, unless it is empty. */
     void roll() throws WalException {
         changes.run("a roll", this::sealAndList);
     }
 
-    /** Rolls if the segment is still too old when the change has its turn. */
+    /** Rolls if the segment is still too old when the change runs. */
     void rollByAge(BooleanSupplier isOld) throws WalException {
         changes.run("a roll by age", () -> {
             if (isOld.getAsBoolean()) {
@@ -129,7 +129,7 @@ final class SegmentChanges {
                         CleanMarker.NAME,
                         new CleanMarker(state.log, state.tail.endLsn()).encode());
             } finally {
-                state.life.close(); // before an append that waits can go on
+                state.lifecycle.close(); // before an append that waits can continue
             }
         });
     }
@@ -163,15 +163,16 @@ final class SegmentChanges {
      * The last step of {@link io.walnut.wal.SealedFiles#replace}.
      *
      * @param old the segments that held these LSNs when the file was begun
-     * @param cuts how often the log had been cut then
+     * @param truncations how often the log had been cut then
      * @return false if either has changed; nothing was done then
      */
-    boolean replaceRewritten(List<Segment> old, int cuts, SegmentReplacement.Finished file, @Nullable String damage)
+    boolean replaceRewritten(
+            List<Segment> old, int truncations, SegmentReplacement.Finished file, @Nullable String damage)
             throws WalException {
         boolean[] done = {false};
         changes.run("replacing segments", () -> {
             Manifest.Entry made = file.entry();
-            if (cuts != state.tail.cuts()
+            if (truncations != state.tail.truncations()
                     || made.endLsn() <= state.segments.startLsn()
                     || !old.equals(state.segments.within(made.baseLsn(), made.endLsn()))) {
                 return;
@@ -189,9 +190,9 @@ final class SegmentChanges {
             replacement.run(at, at + old.size(), List.of(file));
             done[0] = true;
             if (damage == null) {
-                letGo(old);
+                recycleOrDelete(old);
             } else {
-                old.forEach(this::setAside);
+                old.forEach(this::quarantine);
             }
         });
         return done[0];
@@ -199,8 +200,8 @@ final class SegmentChanges {
 
     // ---- parts of changes
 
-    /** Keeps the file of a damaged segment, which has a report and is no longer listed, as evidence. Part of a change. */
-    void setAside(Segment damaged) {
+    /** Renames the file of a damaged segment, which has a report and is no longer listed, to keep it. Part of a change. */
+    void quarantine(Segment damaged) {
         retire(damaged);
         String name = Segment.name(damaged.id());
         try {
@@ -216,7 +217,7 @@ final class SegmentChanges {
         if (state.tail.active() != null || files.isSealingBehind()) {
             sealAll(state.segments.all());
             list(state.segments.all());
-            files.catchUp();
+            files.markSealingDone();
         }
     }
 
@@ -225,7 +226,7 @@ final class SegmentChanges {
         for (Segment segment : wanted) {
             if (!segment.sealed()) {
                 segment.seal();
-                files.fallBehind(); // until it is listed
+                files.markSealingBehind(); // until it is listed
             }
             if (segment == state.tail.active()) {
                 state.tail.leaveActive();
@@ -253,14 +254,14 @@ final class SegmentChanges {
             checkpoints.preserve(kept.getLast());
             kept.getLast().cut(end);
         }
-        files.catchUp();
-        state.tail.countCut(); // before an LSN can be assigned again
+        files.markSealingDone();
+        state.tail.countTruncation(); // before an LSN can be assigned again
         state.segments.replace(start, kept);
         state.tail.restartAt(end);
         if (cut) {
-            listeners.durableLsnFell(end);
+            notifier.durableLsnFell(end);
         } else {
-            listeners.durableLsnJumped(end);
+            notifier.durableLsnJumped(end);
         }
         if (overtaken) {
             next.drop();
@@ -272,19 +273,19 @@ final class SegmentChanges {
     private void delete(List<Segment> dropped) throws IOException {
         for (Segment segment : dropped) {
             retire(segment);
-            SmallFiles.deleteUseless(state.storage, Segment.name(segment.id()));
+            SmallFiles.deleteQuietly(state.storage, Segment.name(segment.id()));
         }
         syncDirectory(!dropped.isEmpty());
     }
 
-    /** Recycles or deletes the files of segments that are no longer listed. Their LSNs are not given again. */
-    private void letGo(List<Segment> dropped) throws IOException {
+    /** Recycles or deletes the files of segments that are no longer listed. Their LSNs are not assigned again. */
+    private void recycleOrDelete(List<Segment> dropped) throws IOException {
         for (Segment segment : dropped) {
             boolean whole = !segment.isCut();
             if (retire(segment) && whole) {
                 files.keepOrDelete(segment);
             } else {
-                SmallFiles.deleteUseless(state.storage, Segment.name(segment.id()));
+                SmallFiles.deleteQuietly(state.storage, Segment.name(segment.id()));
             }
         }
         syncDirectory(!dropped.isEmpty());
@@ -307,9 +308,9 @@ final class SegmentChanges {
     }
 
     /**
-     * Makes sure that a file does not count as a part of the tail when it is no longer listed: if it is damaged, an open could
-     * not tell that it is not. Files that a compaction or a repair has written may have an id above that of the tail. Part of a
-     * change.
+     * Makes sure that recovery will not take a file for a part of the tail once it is no longer listed. If the file is damaged,
+     * only its id shows whether it belongs to the tail, and a file that a compaction or a repair has written may have an id
+     * above that of the tail. Part of a change.
      */
     void endTailBefore(Segment unlisted) throws IOException {
         Manifest manifest = files.manifest(state.segments.all(), state.segments.startLsn(), state.tail.endLsn());

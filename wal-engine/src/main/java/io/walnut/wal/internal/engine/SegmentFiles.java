@@ -48,8 +48,8 @@ final class SegmentFiles {
     }
 
     /** Whether the calling thread is the background's own. Called with or without the mutex. */
-    boolean isOfThisThread() {
-        return background.isOfThisThread();
+    boolean runsInCurrentThread() {
+        return background.runsInCurrentThread();
     }
 
     /** Whether full segments are not sealed, or sealed and not listed, and another attempt is due. */
@@ -57,12 +57,12 @@ final class SegmentFiles {
         return sealingBehind;
     }
 
-    void fallBehind() {
+    void markSealingBehind() {
         sealingBehind = true;
     }
 
     /** Everything that is sealed is listed. */
-    void catchUp() {
+    void markSealingDone() {
         sealingBehind = false;
     }
 
@@ -73,7 +73,7 @@ final class SegmentFiles {
     }
 
     /** Unmaps files before the next segment is prepared, which may need the space. Called without the mutex. */
-    void giveBack(Arena mappings) {
+    void unmap(Arena mappings) {
         state.mutex.lock();
         try {
             if (background.run(mappings::close) != null) {
@@ -101,20 +101,20 @@ final class SegmentFiles {
     /** Recycles or deletes the file of a segment whose records were trimmed. The segment is closed. */
     void keepOrDelete(Segment segment) {
         if (sealingBehind || !next.keep(segment)) {
-            SmallFiles.deleteUseless(state.storage, Segment.name(segment.id()));
+            SmallFiles.deleteQuietly(state.storage, Segment.name(segment.id()));
         }
     }
 
     /**
      * Seals the segments that are full and lists them. If that fails because of a full disk or a missing descriptor, nothing was
-     * done, and it is tried again with the next roll, the next preparation and by the log's own thread. Runs in the background,
+     * done, and it is tried again with the next roll, the next preparation and by the sync thread. Runs in the background,
      * without the mutex.
      */
     void sealFull() {
         List<Segment> full;
         state.mutex.lock();
         try {
-            if (state.life.isClosed()) { // the directory may belong to another log by now
+            if (state.lifecycle.isClosed()) { // the directory may belong to another log by now
                 return;
             }
             full = state.segments.unsealed().stream()
@@ -158,7 +158,7 @@ final class SegmentFiles {
             sealingBehind = behind;
             if (error != null) {
                 state.poison(error);
-                state.appenders().tellUnlessWriting();
+                state.writers().notifyUnlessWriting();
             }
         } finally {
             state.mutex.unlock();

@@ -8,7 +8,7 @@ import java.util.function.Predicate;
 
 /**
  * The segments of the log and its first LSN: one immutable snapshot, replaced with the log's mutex held and read by any thread. A
- * reader retains a segment before it uses it, and looks again if that fails.
+ * reader retains a segment before it uses it, and tries again if that fails.
  */
 final class SegmentList {
     /**

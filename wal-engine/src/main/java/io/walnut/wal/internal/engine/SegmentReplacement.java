@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Replaces sealed segments by finished files. The files are written while appends and reads go on, under temporary names, because
+ * Replaces sealed segments by finished files. The files are written while appends and reads continue, under temporary names, because
  * a file with an id would prove that those below it were prepared in full. Only renaming and listing them is a change of the
  * segments. After a crash, either the old segments are listed or the new ones.
  */

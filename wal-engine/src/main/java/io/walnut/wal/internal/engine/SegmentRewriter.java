@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** Implements {@link SealedFiles}. A replacement is written like a compaction, and the two exclude each other. */
 final class SegmentRewriter implements SealedFiles {
     /** Leaves room for the offset table in a file that can be mapped. */
-    private static final long MOST_BYTES = 3L << 29;
+    private static final long MAX_BYTES = 3L << 29;
 
     private final EngineState state;
     private final Compactor compactor;
@@ -39,20 +39,20 @@ final class SegmentRewriter implements SealedFiles {
         while (true) {
             View view = view();
             List<SealedFiles.Part> parts = parts(view);
-            if (view().cuts == view.cuts) {
+            if (view().truncations == view.truncations) {
                 return parts;
             }
         }
     }
 
     /** The log at one moment. */
-    private record View(long startLsn, List<Segment> segments, long durableLsn, int cuts) {}
+    private record View(long startLsn, List<Segment> segments, long durableLsn, int truncations) {}
 
     private View view() {
         state.mutex.lock();
         try {
             return new View(
-                    state.segments.startLsn(), state.segments.all(), state.tail.durableLsn(), state.tail.cuts());
+                    state.segments.startLsn(), state.segments.all(), state.tail.durableLsn(), state.tail.truncations());
         } finally {
             state.mutex.unlock();
         }
@@ -122,9 +122,9 @@ final class SegmentRewriter implements SealedFiles {
 
     @Override
     public OptionalLong replace(LsnRange lsns, SealedFiles.Source records, @Nullable String damage) throws IOException {
-        compactor.oneAtATime.lock();
+        compactor.lock.lock();
         try {
-            int cuts = state.tail.cuts();
+            int truncations = state.tail.truncations();
             List<Segment> old = state.segments.within(lsns.from(), lsns.to());
             List<LsnRange> parts = parts().stream().map(SealedFiles.Part::lsns).toList();
             if (lsns.from() == lsns.to()
@@ -134,12 +134,12 @@ final class SegmentRewriter implements SealedFiles {
             }
             try (CompactedFile file = compactor.begin(lsns.from())) {
                 long end = write(file, lsns, records, old.isEmpty());
-                return changes.replaceRewritten(old, cuts, file.seal(), damage)
+                return changes.replaceRewritten(old, truncations, file.seal(), damage)
                         ? OptionalLong.of(end)
                         : OptionalLong.empty();
             }
         } finally {
-            compactor.oneAtATime.unlock();
+            compactor.lock.unlock();
         }
     }
 
@@ -161,7 +161,7 @@ final class SegmentRewriter implements SealedFiles {
                         "found LSN " + record.lsn() + ", expected " + next + " or a later one");
             }
             file.add(record);
-            if (file.bytes() > MOST_BYTES) {
+            if (file.bytes() > MAX_BYTES) {
                 throw new IllegalArgumentException("the records of " + lsns + " do not fit into one segment");
             }
             next = record.lsn() + 1;

@@ -5,7 +5,7 @@ import io.walnut.wal.internal.segment.FrameIndex;
 import io.walnut.wal.internal.segment.Segment;
 import java.util.concurrent.TimeUnit;
 
-/** Decides when the log goes on in a new segment, and begins it. Called with the log's mutex. */
+/** Decides when the log continues in a new segment, and begins it. Called with the log's mutex. */
 final class SegmentRoller {
     private final EngineState state;
     private final NextSegment next;
@@ -40,7 +40,7 @@ final class SegmentRoller {
                 lsn,
                 state.options.salts().getAsInt(),
                 file.file(),
-                FrameIndex.likeOneOf(before == null ? 0 : before.index().count()),
+                FrameIndex.sizedFor(before == null ? 0 : before.index().count()),
                 lsn,
                 SegmentHeader.BYTES);
         begun.openOnDemand(state.openSegments);

@@ -3,7 +3,6 @@ package io.walnut.wal.internal.engine;
 import io.walnut.wal.Checkpoint;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.UnsupportedVersionException;
-import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalException;
 import io.walnut.wal.internal.format.InvalidBytesException;
@@ -58,7 +57,7 @@ final class SegmentTransfers {
 
     // ---- out
 
-    /** {@link Wal#checkpoint}. */
+    /** Rolls, and links every segment into a directory. */
     Checkpoint checkpoint(Path targetDirectory) throws WalException {
         requireFile(targetDirectory);
         var begun = new ArrayList<Checkpoints.Linking>(1);
@@ -75,7 +74,7 @@ final class SegmentTransfers {
 
     // ---- in
 
-    /** {@link Wal#adopt}. */
+    /** Replaces the log with sealed segments from elsewhere. */
     void adopt(List<Path> segmentFiles, long newEndLsn, boolean readFrames) throws WalException {
         List<Path> paths = List.copyOf(segmentFiles);
         paths.forEach(SegmentTransfers::requireFile);

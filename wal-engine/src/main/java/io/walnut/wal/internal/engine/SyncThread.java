@@ -10,9 +10,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log's own thread, which writes batches that were only enqueued, tries again what a full disk refused, and rolls by age; and
- * the timer of the interval policy. {@link #syncLoop} and {@link #syncByTimer} run without the mutex, the other methods are
- * called with it.
+ * The sync thread, {@code wal-sync}. It writes batches that were only enqueued, retries work that failed on a full disk, and
+ * rolls segments by age. This class also has the task of the interval policy's timer. {@link #syncLoop} and {@link
+ * #syncByTimer} run without the mutex, and the other methods are called with it.
  */
 final class SyncThread {
     private static final Logger LOG = LoggerFactory.getLogger(SyncThread.class);
@@ -20,7 +20,7 @@ final class SyncThread {
     private static final long RETRY_NANOS = 500_000_000;
     private static final long AGE_CHECK_NANOS = 1_000_000_000;
 
-    /** Seals the active segment if it is still too old when the change has its turn. */
+    /** Seals the active segment if it is still too old when the change runs. */
     @FunctionalInterface
     interface RollByAge {
         void run() throws WalException;
@@ -29,34 +29,34 @@ final class SyncThread {
     private final EngineState state;
     private final SegmentFiles files;
     private final WriteGroups groups;
-    private final SegmentRoller rolling;
-    private final DurableNotifier listeners;
+    private final SegmentRoller roller;
+    private final DurableNotifier notifier;
     private final GroupWriter writer;
     private final RollByAge rollByAge;
     private final boolean syncsEach;
     private @Nullable Thread thread; // while it runs
-    private boolean sleeping; // looks for enqueued batches only when it is woken
+    private boolean sleeping; // checks for enqueued batches only when it is woken
     private boolean wroteJustNow;
 
     SyncThread(
             EngineState state,
             SegmentFiles files,
             WriteGroups groups,
-            SegmentRoller rolling,
-            DurableNotifier listeners,
+            SegmentRoller roller,
+            DurableNotifier notifier,
             GroupWriter writer,
             RollByAge rollByAge) {
         this.state = state;
         this.files = files;
         this.groups = groups;
-        this.rolling = rolling;
-        this.listeners = listeners;
+        this.roller = roller;
+        this.notifier = notifier;
         this.writer = writer;
         this.rollByAge = rollByAge;
         this.syncsEach = state.options.durability() instanceof Durability.Sync;
     }
 
-    /** Starts the log's own thread. Called without the mutex, before the log is used. */
+    /** Starts the sync thread. Called without the mutex, before the log is used. */
     void start() throws WalException {
         DurableWrites writes;
         try {
@@ -68,15 +68,15 @@ final class SyncThread {
         thread = own;
         try {
             own.start();
-        } catch (Error e) { // there is no room for another thread
+        } catch (Error e) { // the process cannot create another thread
             thread = null;
             close(writes);
             throw e;
         }
     }
 
-    /** Whether the log's own thread still runs, and is not the calling one. */
-    boolean othersRun() {
+    /** Whether the sync thread still runs, and is not the calling one. */
+    boolean runsInAnotherThread() {
         return thread != null && !thread.equals(Thread.currentThread());
     }
 
@@ -90,7 +90,7 @@ final class SyncThread {
 
     /**
      * Called after an append that no thread waits for. Waking a thread costs more than an append. If the policy is not to sync
-     * each append, the thread is left to look by itself until a group is full.
+     * each append, the thread is left to poll until a group is full.
      */
     void wakeForBatch() {
         if (syncsEach || sleeping || !groups.nextGathers()) {
@@ -102,15 +102,15 @@ final class SyncThread {
         try {
             loop(new WritePipeline(state, groups, writer, writes));
         } catch (WalException e) {
-            LOG.debug("the log's own thread ends: {}", e.getMessage());
+            LOG.debug("the sync thread ends: {}", e.getMessage());
         } finally {
             close(writes);
             state.mutex.lock();
             try {
                 thread = null;
                 state.changed.signalAll();
-                if (state.life.failure() != null && !writer.hasThreadsWriting()) {
-                    listeners.tell(); // the thread that poisoned the log left this to the writing one
+                if (state.lifecycle.failure() != null && !writer.hasThreadsWriting()) {
+                    notifier.notifyListeners(); // the thread that poisoned the log left this to the writing one
                 }
             } finally {
                 state.mutex.unlock();
@@ -122,8 +122,8 @@ final class SyncThread {
         state.mutex.lock();
         try {
             writer.use(pipeline);
-            while (!state.life.isClosed() && state.life.failure() == null) {
-                if (!(syncsEach ? pipeline.step() : writeInTurn())) {
+            while (!state.lifecycle.isClosed() && state.lifecycle.failure() == null) {
+                if (!(syncsEach ? pipeline.step() : writeSequentially())) {
                     otherWork();
                 }
             }
@@ -135,7 +135,7 @@ final class SyncThread {
     }
 
     /** For policies that do not sync each write. Returns whether there was something to write. */
-    private boolean writeInTurn() throws WalException {
+    private boolean writeSequentially() throws WalException {
         if (writer.mayWrite(false)) {
             if (linger()) {
                 writer.writeDue();
@@ -155,7 +155,7 @@ final class SyncThread {
     private void otherWork() throws WalException {
         if (files.isSealingBehind() || files.next().failure() != null) {
             retryLater();
-        } else if (rolling.ages()) {
+        } else if (roller.ages()) {
             rollIfOld();
         } else {
             sleep(Long.MAX_VALUE);
@@ -165,7 +165,7 @@ final class SyncThread {
     /** Waits for more batches, which makes fewer writes. Returns false if they were written meanwhile. */
     private boolean linger() {
         long nanos = LINGER_NANOS;
-        while (nanos > 0 && writer.mayLinger() && writer.mayWrite(false) && !state.life.isClosed()) {
+        while (nanos > 0 && writer.mayLinger() && writer.mayWrite(false) && !state.lifecycle.isClosed()) {
             nanos = awaitWork(nanos);
         }
         return writer.mayWrite(false);
@@ -186,14 +186,17 @@ final class SyncThread {
         try {
             return state.work.awaitNanos(nanos);
         } catch (InterruptedException e) {
-            LOG.debug("unexpected interrupt of the log's own thread", e);
+            LOG.debug("unexpected interrupt of the sync thread", e);
             return nanos;
         }
     }
 
     /** Repeats what failed in the background, usually because of a full disk. */
     private void retryLater() {
-        if (sleep(RETRY_NANOS) > 0 || state.life.isClosed() || state.life.failure() != null || files.isBusy()) {
+        if (sleep(RETRY_NANOS) > 0
+                || state.lifecycle.isClosed()
+                || state.lifecycle.failure() != null
+                || files.isBusy()) {
             return;
         }
         if (files.isSealingBehind()) {
@@ -206,8 +209,8 @@ final class SyncThread {
     void syncByTimer() {
         state.mutex.lock();
         try {
-            if (!state.life.isClosed()
-                    && state.life.failure() == null
+            if (!state.lifecycle.isClosed()
+                    && state.lifecycle.failure() == null
                     && state.tail.durableLsn() < state.tail.endLsn()) {
                 writer.await(state.tail.endLsn() - 1, true);
             }
@@ -216,7 +219,7 @@ final class SyncThread {
         } catch (RuntimeException | Error e) {
             // The executor would cancel the timer in silence, and appends would no longer be synced in time.
             WalException _ = writer.defect(e);
-            state.appenders().tellUnlessWriting();
+            state.writers().notifyUnlessWriting();
         } finally {
             state.mutex.unlock();
         }
@@ -224,7 +227,7 @@ final class SyncThread {
 
     /** Waits until the active segment is old, and seals it. Returns early if there is other work. */
     private void rollIfOld() {
-        long nanos = rolling.nanosToLive();
+        long nanos = roller.nanosToLive();
         if (nanos > 0) {
             sleep(Math.min(nanos, AGE_CHECK_NANOS));
             return;
@@ -237,8 +240,8 @@ final class SyncThread {
         } finally {
             state.mutex.lock();
         }
-        if (rolling.isOld()) {
-            files.fallBehind(); // so that it is tried again, but not at once
+        if (roller.isOld()) {
+            files.markSealingBehind(); // so that it is tried again, but not at once
         }
     }
 }

@@ -13,7 +13,7 @@ final class Tail {
     private long endLsn;
     private volatile long writtenLsn;
     private volatile long durableLsn;
-    private final AtomicInteger cuts = new AtomicInteger();
+    private final AtomicInteger truncations = new AtomicInteger();
     private @Nullable Segment active;
     private long position;
     private long activeSinceNanos;
@@ -40,9 +40,9 @@ final class Tail {
         return durableLsn;
     }
 
-    /** How often assigned LSNs were taken back. What a reader found is part of the log while this stays the same. */
-    int cuts() {
-        return cuts.get();
+    /** Counts truncations, resets and adoptions. What a reader found is part of the log while this stays the same. */
+    int truncations() {
+        return truncations.get();
     }
 
     /** The segment that is being written; null before the first write and after a change that sealed it. */
@@ -100,9 +100,9 @@ final class Tail {
         unsyncedBytes = 0;
     }
 
-    /** To be called before the segments change, so that readers notice that LSNs were taken back. */
-    void countCut() {
-        cuts.incrementAndGet();
+    /** To be called before the segments change, so that readers notice that LSNs were removed by a truncation. */
+    void countTruncation() {
+        truncations.incrementAndGet();
     }
 
     /** The log ends at an LSN now, and everything before it is on the disk. */

@@ -17,7 +17,7 @@ final class WaitersToWake {
     }
 
     void add(WriteGroup group) {
-        group.giveWaiters(waiters);
+        group.moveWaitersTo(waiters);
     }
 
     /** Releases the mutex meanwhile. */

@@ -44,8 +44,8 @@ final class WriteGroup implements Uninterrupted.Io {
     private long[] frameLsns = new long[16];
     private long[] frameOffsets = new long[16];
 
-    /** The thread that was asked to write this group, or the one before it that is not taken yet. */
-    volatile @Nullable Thread heir;
+    /** The waiter that was woken to write this group, or an earlier one that no thread has taken yet. */
+    volatile @Nullable Thread nextWriter;
 
     private volatile int woken; // how often all waiters were woken
 
@@ -218,7 +218,7 @@ final class WriteGroup implements Uninterrupted.Io {
     /** Waits, without the mutex, until there is something to do. Returns whether the thread was interrupted. */
     boolean park(int since) {
         boolean interrupted = false;
-        while (woken == since && !Thread.currentThread().equals(heir)) {
+        while (woken == since && !Thread.currentThread().equals(nextWriter)) {
             LockSupport.park(this);
             interrupted |= Thread.interrupted();
         }
@@ -226,12 +226,12 @@ final class WriteGroup implements Uninterrupted.Io {
     }
 
     /** Asks a waiting thread to write. Returns false if there is none. */
-    boolean appointHeir() {
+    boolean wakeNextWriter() {
         if (waiters.isEmpty()) {
             return false;
         }
         Thread first = waiters.getFirst();
-        heir = first;
+        nextWriter = first;
         LockSupport.unpark(first);
         return true;
     }
@@ -246,7 +246,7 @@ final class WriteGroup implements Uninterrupted.Io {
     }
 
     /** Adds the waiters to a list, to be woken without the mutex. */
-    void giveWaiters(List<Thread> list) {
+    void moveWaitersTo(List<Thread> list) {
         list.addAll(waiters);
         waiters.clear();
         nextRound();
@@ -267,6 +267,6 @@ final class WriteGroup implements Uninterrupted.Io {
         recent = null;
         afterFull = false;
         written = false;
-        heir = null;
+        nextWriter = null;
     }
 }

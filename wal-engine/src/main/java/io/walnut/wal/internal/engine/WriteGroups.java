@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * bounded together. Guarded by the log's mutex.
  */
 final class WriteGroups {
-    private static final long USUAL_BYTES = 1 << 20;
+    private static final long DEFAULT_BYTES = 1 << 20;
 
     private final long maxBytes;
     private final long largest;
@@ -27,14 +27,14 @@ final class WriteGroups {
     private long bytes; // of all groups
     private long queuedBytes; // on disk, of those in the queue
     private long reused;
-    private long made;
+    private long allocated;
 
     WriteGroups(WalOptions options) {
         this.maxBytes = options.maxBytesInFlight();
         this.largest = options.segmentBytes() - SegmentHeader.BYTES;
     }
 
-    /** Returns the group for a batch of so many encoded bytes, or null if there is no room until something is written. */
+    /** Returns the group for a batch of so many encoded bytes, or null if there is no free memory until something is written. */
     @Nullable
     WriteGroup forBatch(long encodedBytes) {
         WriteGroup current = gathering;
@@ -65,7 +65,7 @@ final class WriteGroups {
                 return free.remove(i);
             }
         }
-        long capacity = Math.min(largest, Math.max(needed, Math.min(USUAL_BYTES, Blocks.roundUp(maxBytes / 8))));
+        long capacity = Math.min(largest, Math.max(needed, Math.min(DEFAULT_BYTES, Blocks.roundUp(maxBytes / 8))));
         while (bytes + capacity > maxBytes && !free.isEmpty()) {
             bytes -= free.removeFirst().capacity();
         }
@@ -74,7 +74,7 @@ final class WriteGroups {
         }
         WriteGroup group = new WriteGroup(capacity);
         bytes += capacity;
-        made++;
+        allocated++;
         return group;
     }
 
@@ -107,8 +107,8 @@ final class WriteGroups {
     }
 
     /** Called with the mutex. */
-    Counters.Memory figures() {
-        return new Counters.Memory(waitingBytes(), reused, made, inFlight());
+    Counters.Memory stats() {
+        return new Counters.Memory(waitingBytes(), reused, allocated, inFlight());
     }
 
     /** Number of groups that are being written. */

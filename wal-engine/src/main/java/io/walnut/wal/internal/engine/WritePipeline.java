@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The durable writes of the log's own thread, which begins a write while earlier ones are in flight. Used by that thread alone
+ * The durable writes of the sync thread, which begins a write while earlier ones are in flight. Used by that thread alone
  * unless a method says otherwise, with the mutex, which is released for I/O.
  */
 final class WritePipeline {
@@ -68,7 +68,7 @@ final class WritePipeline {
     }
 
     private void begin() throws WalException {
-        writer.letOthersJoin();
+        writer.awaitMoreBatches();
         WriteGroup group = waiting.next();
         if (group == null || !writer.mayWrite(false)) {
             return;
@@ -83,7 +83,7 @@ final class WritePipeline {
         int free = token;
         boolean begun = false;
         try {
-            writer.outside(segment, () -> {
+            writer.runUnlocked(segment, () -> {
                 group.finish();
                 writes.submit(segment.file(), group.toDisk(), group.diskPosition(), free);
             });
@@ -92,7 +92,7 @@ final class WritePipeline {
             if (begun) {
                 inFlight++;
             } else {
-                writer.announce();
+                writer.afterWrite();
             }
         }
     }
@@ -121,7 +121,7 @@ final class WritePipeline {
             groups[token] = null;
             writer.end(group, System.nanoTime() - group.writeNanos);
         } finally {
-            writer.announce();
+            writer.afterWrite();
         }
     }
 }

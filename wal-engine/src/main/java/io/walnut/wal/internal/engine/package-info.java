@@ -1,6 +1,6 @@
 /**
- * An open log. Its parts share one mutex, so they are package-private. {@code Wal} calls {@code Engine}, which creates the parts, and
- * {@code EngineState} describes what the mutex guards.
+ * An open log. Its parts share one mutex, so they are package-private. {@code Wal} calls {@code Engine}, which creates the
+ * parts, and {@code EngineState} describes what the mutex guards.
  *
  * <pre>
  *  append       BatchAppender --&gt; WriteGroup --&gt; GroupWriter --&gt; segment --&gt; DurableNotifier
@@ -11,7 +11,8 @@
  *  background   SegmentFiles seals segments and writes the manifest; NextSegment prepares a file; Scrubber verifies
  * </pre>
  *
- * Imports the other internal packages, the storage interface, and the options, values and exceptions of the API, but not {@code Wal}.
+ * Imports the other internal packages, the storage interface, and the options, values and exceptions of the API, but not
+ * {@code Wal}.
  */
 @NullMarked
 package io.walnut.wal.internal.engine;

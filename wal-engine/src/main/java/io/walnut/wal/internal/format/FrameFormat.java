@@ -254,11 +254,11 @@ public final class FrameFormat {
      * @param left number of records from this one to the end of the frame. The last one must end exactly at {@code end}
      */
     public static int recordAfter(ByteBuffer source, int record, int end, int left) throws InvalidBytesException {
-        int room = end - record - RECORD_HEADER_BYTES;
-        int length = room < 0 ? -1 : source.getInt(record);
-        if (length < 0 || length > room || (left == 1 && length != room)) {
+        int remaining = end - record - RECORD_HEADER_BYTES;
+        int length = remaining < 0 ? -1 : source.getInt(record);
+        if (length < 0 || length > remaining || (left == 1 && length != remaining)) {
             throw new InvalidBytesException("record of " + length + " bytes, " + left
-                    + " before the end of a frame that has " + room + " bytes left for it");
+                    + " before the end of a frame that has " + remaining + " bytes left for it");
         }
         return record + RECORD_HEADER_BYTES + length;
     }

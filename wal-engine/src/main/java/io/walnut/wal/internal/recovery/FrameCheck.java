@@ -33,8 +33,8 @@ public final class FrameCheck {
     /**
      * Checks one segment.
      *
-     * @param found is told of each bad frame
-     * @param pace is told of the bytes of each read. It may block, and ends the check by an exception
+     * @param found receives each bad frame
+     * @param pace receives the number of bytes of each read. It may block, and ends the check by an exception
      */
     public FrameCheck(Segment segment, Consumer<ScrubFinding> found, IntConsumer pace) {
         this.segment = segment;
@@ -48,10 +48,10 @@ public final class FrameCheck {
         try {
             trailer = trailer();
         } catch (IOException e) {
-            tell(segment.baseLsn(), segment.endLsn(), segment.endPosition(), true, "its table: " + e);
+            report(segment.baseLsn(), segment.endLsn(), segment.endPosition(), true, "its table: " + e);
             return;
         } catch (InvalidBytesException | NewerVersionException e) {
-            tell(segment.baseLsn(), segment.endLsn(), segment.endPosition(), false, "its table: " + e.getMessage());
+            report(segment.baseLsn(), segment.endLsn(), segment.endPosition(), false, "its table: " + e.getMessage());
             return;
         }
         long[] lsns = trailer.firstLsns();
@@ -62,14 +62,14 @@ public final class FrameCheck {
             try {
                 check(lsns[i], positions[i], limit, trailer.salt());
             } catch (IOException e) {
-                tell(lsns[i], Math.min(next, segment.endLsn()), positions[i], true, e.toString());
+                report(lsns[i], Math.min(next, segment.endLsn()), positions[i], true, e.toString());
             } catch (InvalidBytesException e) {
-                tell(lsns[i], Math.min(next, segment.endLsn()), positions[i], false, "" + e.getMessage());
+                report(lsns[i], Math.min(next, segment.endLsn()), positions[i], false, "" + e.getMessage());
             }
         }
     }
 
-    private void tell(long fromLsn, long toLsn, long position, boolean unreadable, String detail) {
+    private void report(long fromLsn, long toLsn, long position, boolean unreadable, String detail) {
         found.accept(new ScrubFinding(segment.id(), fromLsn, toLsn, position, unreadable, detail));
     }
 

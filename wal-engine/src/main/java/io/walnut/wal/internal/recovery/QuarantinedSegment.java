@@ -22,10 +22,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A segment that was set aside, of which copies may have the missing records.
+ * A damaged segment that was quarantined earlier. Copies of it may have the records that the log has lost.
  *
  * @param salt of its frames
- * @param belowLsn LSNs from here on were given again after a truncation or a reset, so this segment's records do not count. It is
+ * @param belowLsn LSNs from here on were assigned again after a truncation or a reset, so this segment's records do not count. It is
  *     the first LSN of a segment that was begun later. For the output of a compaction it is not known when it was begun
  * @param held its LSNs, as far as they are known. Files that were set aside earlier have outdated records for them
  */

@@ -39,8 +39,8 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /**
- * Opens a directory in whatever state it is. First it reads and judges everything, and throws if durable bytes are wrong, without
- * changing anything. Then {@link RecoveryWriter} seals the tail and deletes files that are not part of the log.
+ * Opens a directory in whatever state it is. First it reads and classifies everything, and throws if durable bytes are wrong,
+ * without changing anything. Then {@link RecoveryWriter} seals the tail and deletes files that are not part of the log.
  */
 public final class Recovery {
     /** Files of the tail are read by one thread each. There are rarely more than two. */
@@ -59,7 +59,7 @@ public final class Recovery {
     private final List<SegmentFinding> findings = new ArrayList<>();
     private final List<String> notes = new ArrayList<>();
     private final List<Part> parts = new ArrayList<>();
-    private final List<String> useless = new ArrayList<>(); // files of the tail without valid records
+    private final List<String> emptyTailFiles = new ArrayList<>(); // files of the tail without valid records
 
     public Recovery(Storage storage, WalOptions options) {
         this.storage = storage;
@@ -92,7 +92,7 @@ public final class Recovery {
         List<String> names = storage.list();
         Manifest manifest = names.contains(Manifest.NAME) ? readManifest() : create(names);
         Optional<CleanMarker> clean = readMarker(names, manifest);
-        RecoveryWriter mending = new RecoveryWriter(storage, manifest, nextSegmentId(manifest, names));
+        RecoveryWriter writer = new RecoveryWriter(storage, manifest, nextSegmentId(manifest, names));
         Arena arena = Arena.ofShared();
         try {
             openListed(manifest, arena);
@@ -104,21 +104,21 @@ public final class Recovery {
             check(foundLsn, clean, manifest);
             long endLsn = policy.endLsn().orElse(foundLsn);
             drop(endLsn);
-            mending.run(parts, useless, endLsn);
-            mending.segments().forEach(segment -> segment.openOnDemand(openSegments));
-            List<Hole> holes = holes(mending.segments(), manifest.startLsn(), endLsn);
+            writer.run(parts, emptyTailFiles, endLsn);
+            writer.segments().forEach(segment -> segment.openOnDemand(openSegments));
+            List<Hole> holes = holes(writer.segments(), manifest.startLsn(), endLsn);
             return new Recovered(
                     manifest.log(),
                     manifest.startLsn(),
                     endLsn,
-                    mending.nextId(),
-                    mending.segments(),
+                    writer.nextId(),
+                    writer.segments(),
                     openSegments,
                     report(clean.isPresent(), manifest, endLsn, holes),
                     arena);
         } catch (IOException | RuntimeException | Error e) {
             arena.close();
-            Set<Segment> segments = new HashSet<>(mending.segments());
+            Set<Segment> segments = new HashSet<>(writer.segments());
             for (Part part : parts) {
                 if (part instanceof Part.Sealed(Segment segment)) {
                     segments.add(segment);
@@ -266,7 +266,7 @@ public final class Recovery {
 
     private void openListed(Manifest manifest, Arena arena) throws IOException {
         // An open that may repair must find what a read or a scrub has found.
-        boolean recent = options.verification() == WalOptions.Verification.RECENT_TABLES && !mayMendDamage();
+        boolean recent = options.verification() == WalOptions.Verification.RECENT_TABLES && !mayRepair();
         List<SealedSegments.Opened> listed =
                 sealed.open(manifest.segments(), recent ? manifest.tailLsn() - RECENT_LSNS : -1);
         if (options.verification() == WalOptions.Verification.FULL) {
@@ -278,7 +278,7 @@ public final class Recovery {
                 parts.add(new Part.Sealed(opened.segment()));
             }
         }
-        if (mayMendDamage()) {
+        if (mayRepair()) {
             for (SealedSegments.Opened opened : listed) {
                 if (opened.segment() == null) {
                     parts.add(damaged(opened, arena));
@@ -288,7 +288,7 @@ public final class Recovery {
         }
     }
 
-    private boolean mayMendDamage() {
+    private boolean mayRepair() {
         return policy.onCorruption() == RecoveryPolicy.OnCorruption.QUARANTINE
                 || policy.endLsn().isPresent()
                 || policy.copies().isPresent();
@@ -306,7 +306,7 @@ public final class Recovery {
         }
     }
 
-    /** Judges the segments that the manifest does not list. Returns the end of the log. */
+    /** Classifies the segments that the manifest does not list. Returns the end of the log. */
     private long scanTail(Manifest manifest, List<String> names, Optional<CleanMarker> clean, Arena arena)
             throws IOException {
         Set<Long> listed =
@@ -320,45 +320,45 @@ public final class Recovery {
                 inline ? 1 : TAIL_READERS, tail.size(), i -> TailFile.load(storage, tail.get(i), arena), files);
         for (TailFile foreign :
                 files.stream().filter(file -> file.isForeign(manifest.log())).toList()) {
-            notes.add(foreign.name() + " was linked in by an adoption that did not come about");
+            notes.add(foreign.name() + " was linked in by an adoption that did not complete");
             files.remove(foreign);
         }
         long wanted = clean.map(CleanMarker::endLsn).orElse(-1L);
         long lsn = manifest.tailLsn();
         for (int i = 0; i < files.size(); i++) {
-            lsn = judge(files.get(i), files.subList(i + 1, files.size()), lsn, i == files.size() - 1 ? wanted : -1);
+            lsn = classify(files.get(i), files.subList(i + 1, files.size()), lsn, i == files.size() - 1 ? wanted : -1);
         }
-        return mayMendDamage() ? Math.max(lsn, wanted) : lsn;
+        return mayRepair() ? Math.max(lsn, wanted) : lsn;
     }
 
     /**
-     * Judges one file of the tail.
+     * Classifies one file of the tail.
      *
      * @param wanted LSN that it must reach, or -1
      * @return the LSN at which the next file should begin
      */
-    private long judge(TailFile file, List<TailFile> later, long lsn, long wanted) throws IOException {
+    private long classify(TailFile file, List<TailFile> later, long lsn, long wanted) throws IOException {
         long from = System.nanoTime();
         SegmentHeader header = file.header();
-        if (header != null && header.baseLsn() > lsn && mayMendDamage()) {
+        if (header != null && header.baseLsn() > lsn && mayRepair()) {
             findings.add(missing(file, lsn, header.baseLsn()));
-            return judge(file, later, header.baseLsn(), wanted);
+            return classify(file, later, header.baseLsn(), wanted);
         }
-        TailFile.Judgement judgement = file.judge(lsn, later);
-        TailScan scan = judgement.scan();
-        Verdict verdict = scan.endLsn() < wanted ? Verdict.CORRUPT : judgement.verdict();
+        TailFile.Classification classification = file.classify(lsn, later);
+        TailScan scan = classification.scan();
+        Verdict verdict = scan.endLsn() < wanted ? Verdict.CORRUPT : classification.verdict();
         SegmentFinding finding = new SegmentFinding(
                 file.id(),
                 verdict,
                 lsn,
                 scan.endLsn(),
-                Math.max(scan.endLsn(), Math.max(judgement.provenLsn(), wanted)),
+                Math.max(scan.endLsn(), Math.max(classification.provenLsn(), wanted)),
                 Math.min(scan.endPosition(), file.bytes().limit()),
                 file.bytes().limit(),
                 System.nanoTime() - from,
-                judgement.detail());
+                classification.detail());
         findings.add(finding);
-        if (verdict.corrupt() && mayMendDamage()) {
+        if (verdict.corrupt() && mayRepair()) {
             long next = TailFile.nextBase(later);
             Salvage.Found found = Salvage.find(
                     file.bytes(),
@@ -366,13 +366,13 @@ public final class Recovery {
                     lsn,
                     next < 0 ? Long.MAX_VALUE : next);
             parts.add(new Part.Damaged(finding, found, next < 0 ? Long.MAX_VALUE : next));
-            return Math.max(found.endLsn(lsn), next < 0 ? judgement.provenLsn() : next);
+            return Math.max(found.endLsn(lsn), next < 0 ? classification.provenLsn() : next);
         }
         if (verdict == Verdict.WHOLE || verdict == Verdict.TORN) {
-            parts.add(new Part.Unsealed(file, judgement, lsn));
+            parts.add(new Part.Unsealed(file, classification, lsn));
             return scan.endLsn();
         }
-        useless.add(file.name());
+        emptyTailFiles.add(file.name());
         return lsn;
     }
 
@@ -391,8 +391,8 @@ public final class Recovery {
     }
 
     /**
-     * Returns an id above all others, including those of files that were set aside: the next open would take a new file with such
-     * an id for the evidence.
+     * Returns an id above all others, including those of quarantined files. If such an id were used again, the next open would
+     * apply the old report to the new file.
      */
     private static long nextSegmentId(Manifest manifest, List<String> names) {
         long next = manifest.tailId();

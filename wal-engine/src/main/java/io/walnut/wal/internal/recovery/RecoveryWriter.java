@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The second half of a recovery, after everything was judged. It seals the tail, copies the good parts of damaged files, lists
+ * The second half of a recovery, after everything was classified. It seals the tail, copies the good parts of damaged files, lists
  * the segments, and only then deletes what does not belong to the log. A crash leaves the directory as it was found, or repaired.
  */
 final class RecoveryWriter {
@@ -48,7 +48,7 @@ final class RecoveryWriter {
         }
 
         /** A segment of the tail. */
-        record Unsealed(TailFile file, TailFile.Judgement judgement, long baseLsn) implements Part {}
+        record Unsealed(TailFile file, TailFile.Classification classification, long baseLsn) implements Part {}
 
         /** A segment with wrong durable bytes, and what replaces it. */
         record Damaged(SegmentFinding finding, Salvage.Found found, long endLsn) implements Part {
@@ -73,10 +73,10 @@ final class RecoveryWriter {
     }
 
     /**
-     * @param useless files of the tail without valid records. On a full disk, copies need their space
+     * @param emptyTailFiles files of the tail without valid records. On a full disk, copies need their space
      * @param endLsn where the log is to end
      */
-    void run(List<Part> parts, List<String> useless, long endLsn) throws IOException {
+    void run(List<Part> parts, List<String> emptyTailFiles, long endLsn) throws IOException {
         if (storage.exists(CleanMarker.NAME)) {
             storage.delete(CleanMarker.NAME);
             storage.syncDirectory();
@@ -86,15 +86,15 @@ final class RecoveryWriter {
         for (Part part : parts) {
             switch (part) {
                 case Part.Sealed sealed -> segments.add(sealed.segment);
-                case Part.Unsealed unsealed -> seal(unsealed, useless);
+                case Part.Unsealed unsealed -> seal(unsealed, emptyTailFiles);
                 case Part.Damaged damaged -> {
-                    deleteDurably(useless);
+                    deleteDurably(emptyTailFiles);
                     copy(damaged.found, Math.min(damaged.endLsn, endLsn));
                     report(storage, damaged);
                     reported = true;
                 }
                 case Part.Restored restored -> {
-                    deleteDurably(useless);
+                    deleteDurably(emptyTailFiles);
                     copy(restored.found, Math.min(restored.endLsn, endLsn));
                 }
             }
@@ -103,7 +103,7 @@ final class RecoveryWriter {
             segment.cut(endLsn);
         }
         if (nextId > firstNewId || reported) {
-            // Listed files must exist, and files that are set aside must be known to be evidence.
+            // Listed files must exist, and the reports must exist that keep damaged files from being deleted.
             storage.syncDirectory();
         }
         list(endLsn);
@@ -114,27 +114,27 @@ final class RecoveryWriter {
      * Seals the frames that are known to be on the disk where they are. On a full disk this frees the space for the copy of the
      * rest.
      */
-    private void seal(Part.Unsealed unsealed, List<String> useless) throws IOException {
-        TailFile.Judgement judgement = unsealed.judgement;
-        TailScan scan = judgement.scan();
-        if (judgement.durableLsn() > unsealed.baseLsn) {
-            segments.add(unsealed.file.seal(storage, judgement));
+    private void seal(Part.Unsealed unsealed, List<String> emptyTailFiles) throws IOException {
+        TailFile.Classification classification = unsealed.classification;
+        TailScan scan = classification.scan();
+        if (classification.durableLsn() > unsealed.baseLsn) {
+            segments.add(unsealed.file.seal(storage, classification));
         }
-        if (judgement.durableLsn() < scan.endLsn()) {
-            deleteDurably(useless);
-            segments.add(unsealed.file.copy(storage, nextId++, scan, judgement.durableLsn()));
+        if (classification.durableLsn() < scan.endLsn()) {
+            deleteDurably(emptyTailFiles);
+            segments.add(unsealed.file.copy(storage, nextId++, scan, classification.durableLsn()));
         }
     }
 
     /** To be called before a file with a higher id is created, which proves that those below it were prepared in full. */
-    private void deleteDurably(List<String> useless) throws IOException {
-        if (useless.isEmpty()) {
+    private void deleteDurably(List<String> emptyTailFiles) throws IOException {
+        if (emptyTailFiles.isEmpty()) {
             return;
         }
-        for (String name : useless) {
+        for (String name : emptyTailFiles) {
             storage.delete(name);
         }
-        useless.clear();
+        emptyTailFiles.clear();
         storage.syncDirectory();
     }
 
@@ -150,8 +150,8 @@ final class RecoveryWriter {
     }
 
     /**
-     * Writes next to a damaged file what was wrong with it. The file counts as evidence when it is no longer listed. The
-     * directory entry is not durable on return.
+     * Writes a report of the damage next to a damaged file. A file with a report is quarantined instead of deleted once it is
+     * no longer listed. The directory entry is not durable on return.
      */
     static void report(Storage storage, Part.Damaged damaged) throws IOException {
         var text = new StringBuilder(damaged.finding.print()).append('\n');
@@ -167,7 +167,7 @@ final class RecoveryWriter {
     }
 
     private void list(long endLsn) throws IOException {
-        Manifest mended = new Manifest(
+        Manifest updated = new Manifest(
                 manifest.log(),
                 manifest.startLsn(),
                 nextId,
@@ -176,8 +176,8 @@ final class RecoveryWriter {
                         .map(segment ->
                                 new Manifest.Entry(segment.id(), segment.baseLsn(), segment.endLsn(), segment.salt()))
                         .toList());
-        if (!mended.equals(manifest)) {
-            SmallFiles.replace(storage, Manifest.TEMPORARY_NAME, Manifest.NAME, mended.encode());
+        if (!updated.equals(manifest)) {
+            SmallFiles.replace(storage, Manifest.TEMPORARY_NAME, Manifest.NAME, updated.encode());
         }
     }
 

@@ -45,9 +45,9 @@ final class RepairSource {
     /** Completes damaged parts and adds parts for old holes. */
     void fill(List<Part> parts, long startLsn, long endLsn) throws IOException {
         List<LsnRange> holes = holes(parts, startLsn, endLsn);
-        List<QuarantinedSegment> evidence = holes.isEmpty() ? List.of() : QuarantinedSegment.in(damaged, arena);
+        List<QuarantinedSegment> quarantined = holes.isEmpty() ? List.of() : QuarantinedSegment.in(damaged, arena);
         Set<Integer> salts =
-                evidence.stream().map(QuarantinedSegment::salt).collect(Collectors.toCollection(HashSet::new));
+                quarantined.stream().map(QuarantinedSegment::salt).collect(Collectors.toCollection(HashSet::new));
         for (Part part : parts) {
             if (part instanceof Part.Damaged damaged) {
                 salts.add(damaged.found().salt());
@@ -60,7 +60,7 @@ final class RepairSource {
                 parts.set(i, new Part.Damaged(finding, filled(found, finding.baseLsn(), to, copies), end));
             }
         }
-        for (QuarantinedSegment one : evidence) {
+        for (QuarantinedSegment one : quarantined) {
             holes = restored(holes, one, copies, parts);
         }
         parts.sort(Comparator.comparingLong(Part::baseLsn));
@@ -123,7 +123,7 @@ final class RepairSource {
                     switch (part) {
                         case Part.Sealed(Segment segment) -> segment.endLsn();
                         case Part.Unsealed unsealed ->
-                            unsealed.judgement().scan().endLsn();
+                            unsealed.classification().scan().endLsn();
                         case Part.Damaged damaged -> Math.min(damaged.endLsn(), endLsn);
                         case Part.Restored restored -> restored.endLsn();
                     });

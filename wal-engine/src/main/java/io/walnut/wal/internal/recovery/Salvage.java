@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Finds the good frames of a damaged segment, as runs of consecutive frames. */
 final class Salvage {
     /** Each run becomes a segment. The smallest runs of a badly damaged file are left out; they remain in the file. */
-    static final int MOST_RUNS = 256;
+    static final int MAX_RUNS = 256;
 
     private final ByteBuffer bytes;
     private final long toLsn;
@@ -92,11 +92,11 @@ final class Salvage {
         Salvage salvage = new Salvage(bytes, salt, fromLsn, toLsn);
         salvage.scan();
         List<TailScan> runs = salvage.runs;
-        if (runs.size() > MOST_RUNS) {
+        if (runs.size() > MAX_RUNS) {
             Comparator<TailScan> byRecords = Comparator.comparingLong(one -> one.endLsn() - firstLsn(one));
             runs = runs.stream()
                     .sorted(byRecords.reversed())
-                    .limit(MOST_RUNS)
+                    .limit(MAX_RUNS)
                     .sorted(Comparator.comparingLong(Salvage::firstLsn))
                     .toList();
         }
@@ -115,7 +115,7 @@ final class Salvage {
             FrameFormat.Header frame = frameAt(at);
             if (frame == null) {
                 end(at);
-                at += Math.max(FrameFormat.ALIGNMENT, TailScan.believableBytes(bytes, at, lsn, salt));
+                at += Math.max(FrameFormat.ALIGNMENT, TailScan.plausibleBytes(bytes, at, lsn, salt));
                 continue;
             }
             if (frame.firstLsn() != lsn) {

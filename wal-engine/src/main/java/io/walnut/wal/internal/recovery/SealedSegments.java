@@ -75,14 +75,14 @@ public final class SealedSegments {
 
     /** Verifies every frame and returns the new findings. Damaged segments are released. If this fails, all are released. */
     public List<Opened> verify(List<Opened> opened, RecoveryListener listener) throws IOException {
-        Tally tally = new Tally(
+        Progress progress = new Progress(
                 listener, opened.stream().mapToLong(one -> one.finding.bytes()).sum(), opened.size());
         List<Opened> verified = new ArrayList<>();
         try {
             ParallelTasks.each(
                     inline ? 1 : Runtime.getRuntime().availableProcessors(),
                     opened.size(),
-                    i -> tally.add(verify(opened.get(i), tally)),
+                    i -> progress.add(verify(opened.get(i), progress)),
                     verified);
         } catch (IOException | RuntimeException | Error e) {
             opened.forEach(SealedSegments::release);
@@ -96,8 +96,8 @@ public final class SealedSegments {
         return verified;
     }
 
-    /** The progress that the listener is told. */
-    private static final class Tally {
+    /** Counts verified segments and reports the progress to the listener. */
+    private static final class Progress {
         private final RecoveryListener listener;
         private final long total;
         private final int segments;
@@ -106,7 +106,7 @@ public final class SealedSegments {
         private int done;
         private boolean cancelled;
 
-        Tally(RecoveryListener listener, long total, int segments) {
+        Progress(RecoveryListener listener, long total, int segments) {
             this.listener = listener;
             this.total = total;
             this.segments = segments;
@@ -116,11 +116,11 @@ public final class SealedSegments {
             bytes += verified.finding.bytes();
             done++;
             cancelled |= !listener.goOn(new RecoveryProgress(bytes, total, done, segments, System.nanoTime() - start));
-            checkGoesOn();
+            checkNotCancelled();
             return verified;
         }
 
-        synchronized void checkGoesOn() {
+        synchronized void checkNotCancelled() {
             if (cancelled) {
                 throw new CancellationException("the open was cancelled after " + done + " of " + segments
                         + " segments were verified; nothing was changed");
@@ -231,8 +231,8 @@ public final class SealedSegments {
         return SegmentTrailer.check(trailer(file, length));
     }
 
-    private Opened verify(Opened opened, Tally tally) throws IOException {
-        tally.checkGoesOn();
+    private Opened verify(Opened opened, Progress progress) throws IOException {
+        progress.checkNotCancelled();
         if (opened.segment == null || !opened.segment.retain()) {
             return opened;
         }
@@ -283,7 +283,7 @@ public final class SealedSegments {
                 finding(
                         entry,
                         Verdict.SEALED_DAMAGED,
-                        goodPart(entry, name),
+                        validPrefix(entry, name),
                         length,
                         start,
                         name + ": " + why.getMessage()),
@@ -291,7 +291,7 @@ public final class SealedSegments {
     }
 
     /** Returns the frames before the first bad one. The manifest has what a lost header would say. */
-    private TailScan goodPart(Manifest.Entry entry, String name) throws IOException {
+    private TailScan validPrefix(Manifest.Entry entry, String name) throws IOException {
         try (Arena arena = Arena.ofConfined();
                 StorageFile file = storage.open(name, false)) {
             return TailScan.of(TailScan.load(file, arena), entry.salt(), entry.baseLsn());

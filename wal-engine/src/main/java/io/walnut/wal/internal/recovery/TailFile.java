@@ -21,7 +21,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A segment file of the tail, which is not listed in the manifest, and its judgement by the lower rows of the decision table in
+ * A segment file of the tail, which is not listed in the manifest, and its classification by the lower rows of the decision table in
  * {@code docs/internals/format.md}.
  *
  * @param header null if the first block is not a good header
@@ -31,15 +31,16 @@ record TailFile(
         long id, String name, ByteBuffer bytes, @Nullable SegmentHeader header, boolean blank) {
 
     /**
-     * What a file is.
+     * The state of a file.
      *
-     * @param durableLsn end of the frames (exclusive) that are certainly on the disk, because a later frame, a trailer or a later
-     *     segment says so. Other frames may be in the page cache only: after a failed sync, the operating system keeps such pages
-     *     and considers them clean
+     * @param durableLsn end of the frames (exclusive) that are certainly on the disk, because a later frame, a trailer or a
+     *     later segment says so. Other frames may be in the page cache only: after a failed sync, the operating system keeps
+     *     such pages and considers them clean
      * @param trailerAt position of a trailer after the durable frames, if the file was cut after it; otherwise -1
      * @param provenLsn end of the LSNs (exclusive) that are missing although they were durable, or -1
      */
-    record Judgement(Verdict verdict, TailScan scan, long durableLsn, long trailerAt, long provenLsn, String detail) {}
+    record Classification(
+            Verdict verdict, TailScan scan, long durableLsn, long trailerAt, long provenLsn, String detail) {}
 
     static TailFile load(Storage storage, String name, Arena arena) throws IOException {
         try (StorageFile file = storage.open(name, false)) {
@@ -68,14 +69,14 @@ record TailFile(
     }
 
     /**
-     * Judges the file, whose first LSN should be {@code lsn}.
+     * Classifies the file, whose first LSN should be {@code lsn}.
      *
      * @param later files with higher ids
      */
-    Judgement judge(long lsn, List<TailFile> later) throws UnsupportedVersionException {
+    Classification classify(long lsn, List<TailFile> later) throws UnsupportedVersionException {
         long next = nextBase(later);
         if (header == null || header.baseLsn() != lsn) {
-            return judgeWithoutHeader(lsn, next, later);
+            return classifyWithoutHeader(lsn, next, later);
         }
         SegmentTrailer trailer = trailer(header.baseLsn(), header.salt());
         TailScan scan = TailScan.of(trailer == null ? bytes : upTo(trailer.tablePosition()), header);
@@ -86,7 +87,7 @@ record TailFile(
             // A segment is begun only when everything before it is durable, so nothing is missing here. Part of a
             // trailer may follow the frames.
             boolean ended = trailer != null && trailer.endLsn() == scan.endLsn();
-            return new Judgement(Verdict.WHOLE, scan, scan.endLsn(), ended ? trailerAt(trailer) : -1, -1, "");
+            return new Classification(Verdict.WHOLE, scan, scan.endLsn(), ended ? trailerAt(trailer) : -1, -1, "");
         }
         if (trailer != null) {
             return scan.reaches(trailer)
@@ -100,25 +101,25 @@ record TailFile(
                     "the file has " + bytes.limit() + " bytes of " + header.madeBytes()
                             + ", and no trailer ends it: it was cut short from outside");
         }
-        TailScan.Behind behind = TailScan.behind(bytes, (int) scan.endPosition(), scan.endLsn(), header);
-        long proof = behind.provenLsn();
+        TailScan.Remainder remainder = TailScan.scanRemainder(bytes, (int) scan.endPosition(), scan.endLsn(), header);
+        long proof = remainder.provenLsn();
         if (proof >= 0) {
             return corrupt(
                     scan, proof, scan.stopped() + "; LSN " + proof + " after it proves that it had been durable");
         }
         Verdict verdict = scan.index().count() == 0
                 ? Verdict.TORN_AT_START
-                : scan.endsHere(bytes, header.salt()) && !behind.ofSegment() ? Verdict.WHOLE : Verdict.TORN;
+                : scan.endsHere(bytes, header.salt()) && !remainder.ofSegment() ? Verdict.WHOLE : Verdict.TORN;
         // In an unfinished copy, the frames describe the file that they were copied from.
-        long durable = header.madeBytes() > 0 ? scan.vouchedLsn() : lsn;
-        return new Judgement(verdict, scan, durable, -1, -1, verdict == Verdict.WHOLE ? "" : scan.stopped());
+        long durable = header.madeBytes() > 0 ? scan.knownDurableLsn() : lsn;
+        return new Classification(verdict, scan, durable, -1, -1, verdict == Verdict.WHOLE ? "" : scan.stopped());
     }
 
-    /** Judges a file with a trailer after all of its frames, or after the durable ones and others. */
-    private Judgement sealed(TailScan scan, SegmentTrailer trailer) {
+    /** Classifies a file with a trailer after all of its frames, or after the durable ones and others. */
+    private Classification sealed(TailScan scan, SegmentTrailer trailer) {
         boolean whole =
                 scan.endLsn() == trailer.endLsn() || Blocks.roundUp(scan.endPosition()) == trailer.tablePosition();
-        return new Judgement(
+        return new Classification(
                 whole ? Verdict.WHOLE : Verdict.TORN,
                 scan,
                 trailer.endLsn(),
@@ -132,7 +133,8 @@ record TailFile(
         return cut && trailer != null ? trailer.tablePosition() : -1;
     }
 
-    private Judgement judgeWithoutHeader(long lsn, long next, List<TailFile> later) throws UnsupportedVersionException {
+    private Classification classifyWithoutHeader(long lsn, long next, List<TailFile> later)
+            throws UnsupportedVersionException {
         TailScan nothing = TailScan.empty(lsn);
         if (header != null && header.baseLsn() > lsn) {
             return corrupt(nothing, header.baseLsn(), "it begins at LSN " + header.baseLsn() + ", expected LSN " + lsn);
@@ -148,28 +150,29 @@ record TailFile(
             return corrupt(nothing, next, "it has no header, and a later segment begins at LSN " + next);
         }
         if (blank) {
-            return new Judgement(Verdict.PREPARED, nothing, lsn, -1, -1, "");
+            return new Classification(Verdict.PREPARED, nothing, lsn, -1, -1, "");
         }
         SegmentTrailer trailer = trailer(lsn, TailScan.saltOfFirstFrame(bytes, lsn));
         if (trailer != null) {
             return corrupt(nothing, trailer.endLsn(), "it has no header; its trailer says that it was whole");
         }
-        long proof = TailScan.behind(bytes, SegmentHeader.BYTES, lsn, null).provenLsn();
+        long proof =
+                TailScan.scanRemainder(bytes, SegmentHeader.BYTES, lsn, null).provenLsn();
         if (proof >= 0) {
             return corrupt(nothing, proof, "LSN " + proof + " in it proves that its beginning had been durable");
         }
         Verdict verdict =
                 header != null ? Verdict.COPY : TailScan.isZero(bytes, 0) ? Verdict.PREPARED : Verdict.TORN_AT_START;
-        return new Judgement(verdict, nothing, lsn, -1, -1, "");
+        return new Classification(verdict, nothing, lsn, -1, -1, "");
     }
 
     /**
      * Seals the file after its frames. Only frames that are certainly on the disk count. Durable on return. An existing trailer
      * is not written again, because an interrupted write could destroy it.
      */
-    Segment seal(Storage storage, Judgement judgement) throws IOException {
-        boolean ended = judgement.trailerAt() >= 0;
-        TailScan scan = judgement.scan();
+    Segment seal(Storage storage, Classification classification) throws IOException {
+        boolean ended = classification.trailerAt() >= 0;
+        TailScan scan = classification.scan();
         SegmentHeader begins = Objects.requireNonNull(header);
         Segment segment = new Segment(
                 id,
@@ -178,9 +181,9 @@ record TailFile(
                 storage.open(name, true),
                 scan.index(),
                 scan.endLsn(),
-                ended ? judgement.trailerAt() : scan.endPosition());
+                ended ? classification.trailerAt() : scan.endPosition());
         try {
-            segment.cut(judgement.durableLsn());
+            segment.cut(classification.durableLsn());
             if (ended) {
                 segment.keepSealed(bytes.limit());
             } else {
@@ -226,8 +229,8 @@ record TailFile(
         }
     }
 
-    private static Judgement corrupt(TailScan scan, long provenLsn, String detail) {
-        return new Judgement(Verdict.CORRUPT, scan, scan.endLsn(), -1, provenLsn, detail);
+    private static Classification corrupt(TailScan scan, long provenLsn, String detail) {
+        return new Classification(Verdict.CORRUPT, scan, scan.endLsn(), -1, provenLsn, detail);
     }
 
     /** Returns the first LSN of the next segment that was begun, or -1. Unfinished copies do not count. */

@@ -1,5 +1,6 @@
 /**
- * Verifies the files of a log, and makes its directory consistent after a crash or damage. Nothing here uses the mutex of an open log.
+ * Verifies the files of a log, and makes its directory consistent after a crash or damage. Nothing here uses the mutex of an
+ * open log.
  *
  * <pre>
  *  Recovery --&gt; SealedSegments, TailFile   classify the files, and change nothing

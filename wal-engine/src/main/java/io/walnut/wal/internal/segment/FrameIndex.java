@@ -29,14 +29,14 @@ public final class FrameIndex {
     /**
      * Returns an empty index with room for slightly more than {@code frames}, the number of frames in the previous segment.
      */
-    public static FrameIndex likeOneOf(int frames) {
+    public static FrameIndex sizedFor(int frames) {
         return new FrameIndex(0, new long[Math.min(frames, MAX_INITIAL_FRAMES) / 8 * 9], 0);
     }
 
     /** Returns an index with one more frame. Only the newest index may be extended, and only by one thread. */
     public FrameIndex with(long firstLsn, long position) {
         long first = count == 0 ? firstLsn : baseLsn;
-        long[] grown = withRoomFor(1);
+        long[] grown = withCapacityFor(1);
         grown[count] = row(firstLsn - first, position);
         return new FrameIndex(first, grown, count + 1);
     }
@@ -47,14 +47,14 @@ public final class FrameIndex {
      */
     public FrameIndex with(long[] firstLsnsOfFrames, long[] offsets, long base, int frames) {
         long first = count == 0 && frames > 0 ? firstLsnsOfFrames[0] : baseLsn;
-        long[] grown = withRoomFor(frames);
+        long[] grown = withCapacityFor(frames);
         for (int i = 0; i < frames; i++) {
             grown[count + i] = row(firstLsnsOfFrames[i] - first, base + offsets[i]);
         }
         return new FrameIndex(first, grown, count + frames);
     }
 
-    private long[] withRoomFor(int frames) {
+    private long[] withCapacityFor(int frames) {
         int needed = count + frames;
         return needed <= rows.length ? rows : Arrays.copyOf(rows, Math.max(16, Math.max(count * 2, needed)));
     }

@@ -37,7 +37,7 @@ final class Mappings {
 
     // Guarded by this.
     private long countedNanos;
-    private long room; // mappings that may be taken before the next count; negative if the last count found none
+    private long available; // mappings that may be taken before the next count; negative if the last count found none
     private long refusedNanos;
     private boolean refused;
 
@@ -58,22 +58,22 @@ final class Mappings {
         if (limit == 0) {
             return true;
         }
-        if (room == 0 || now - countedNanos >= COUNTED_NANOS) {
+        if (available == 0 || now - countedNanos >= COUNTED_NANOS) {
             count(now);
         }
-        if (room <= 0) {
+        if (available <= 0) {
             return false;
         }
-        room--;
+        available--;
         return true;
     }
 
     private void count(long now) {
-        boolean hadRoom = room >= 0;
+        boolean wereAvailable = available >= 0;
         countedNanos = now;
         long left = limit - limit / RESERVED_PART - inUse.getAsLong();
-        room = left <= 0 ? -1 : Math.min(left, Math.max(1, limit / COUNTED_PART));
-        if (hadRoom && room < 0) {
+        available = left <= 0 ? -1 : Math.min(left, Math.max(1, limit / COUNTED_PART));
+        if (wereAvailable && available < 0) {
             LOG.warn(
                     "the process has used up most of vm.max_map_count={}; further segments are read through their files,"
                             + " which is slower",
@@ -83,13 +83,13 @@ final class Mappings {
 
     /** Reports that a mapping failed. Returns whether it may succeed later, when the process has fewer mappings. */
     synchronized boolean refused(StorageFile file, Throwable why) {
-        boolean noRoom = why.getCause() instanceof OutOfMemoryError; // thrown by FileChannel.map in this case
+        boolean exhausted = why.getCause() instanceof OutOfMemoryError; // thrown by FileChannel.map in this case
         LOG.warn("cannot map {}; reading through the file, which is slower: {}", file, why.toString());
-        if (noRoom) {
+        if (exhausted) {
             refused = true;
             refusedNanos = nanoClock.getAsLong();
         }
-        return noRoom;
+        return exhausted;
     }
 
     private static long limit() {

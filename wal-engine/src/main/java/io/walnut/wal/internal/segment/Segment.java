@@ -417,7 +417,7 @@ public final class Segment {
     /** Ends the use of the segment by a reader, or by its owner if it has no readers. The last user closes the file. */
     public void release() {
         OpenSegments others = openSegments;
-        if (!letGo() && others != null) {
+        if (!dropReference() && others != null) {
             others.closeExcess();
         }
     }
@@ -429,7 +429,7 @@ public final class Segment {
      * @return true if there are no such readers; the file is then closed and unmapped
      */
     public synchronized boolean retire() {
-        boolean last = letGo();
+        boolean last = dropReference();
         OpenSegments others = openSegments;
         if (!last && others != null) {
             try {
@@ -442,7 +442,7 @@ public final class Segment {
         return last;
     }
 
-    private boolean letGo() {
+    private boolean dropReference() {
         if (holders.decrementAndGet() != 0) {
             return false;
         }

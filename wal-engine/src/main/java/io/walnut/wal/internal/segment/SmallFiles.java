@@ -79,7 +79,7 @@ public final class SmallFiles {
     }
 
     /** Deletes a file that does no harm if it stays. */
-    public static void deleteUseless(Storage storage, String name) {
+    public static void deleteQuietly(Storage storage, String name) {
         try {
             storage.delete(name);
         } catch (IOException e) {

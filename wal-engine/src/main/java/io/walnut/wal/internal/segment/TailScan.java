@@ -20,10 +20,10 @@ import org.slf4j.LoggerFactory;
  * The good frames of a segment that is not sealed, from its header on.
  *
  * @param endPosition end of the last good frame in the file
- * @param vouchedLsn the first LSN of a frame; a frame says that everything before it was durable
+ * @param knownDurableLsn first LSN of a frame; a good frame records that everything below this LSN was durable
  * @param stopped why the frame after them is not good; empty at the end of the file
  */
-public record TailScan(FrameIndex index, long endLsn, long endPosition, long vouchedLsn, String stopped) {
+public record TailScan(FrameIndex index, long endLsn, long endPosition, long knownDurableLsn, String stopped) {
     private static final Logger LOG = LoggerFactory.getLogger(TailScan.class);
     /** Small, because the JVM compares with vector instructions only after some hundred calls. */
     private static final int ZEROS_BYTES = 16 << 10;
@@ -118,7 +118,7 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long vou
      * @param provenLsn first LSN of a good frame that proves that the missing one was durable; or -1
      * @param ofSegment whether any good frame of the segment follows
      */
-    public record Behind(long provenLsn, boolean ofSegment) {}
+    public record Remainder(long provenLsn, boolean ofSegment) {}
 
     /**
      * Searches the bytes after a bad place for a good frame that proves that {@code lsn}, the one expected there, was durable.
@@ -133,12 +133,12 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long vou
      *
      * <p>A copy of a frame of this segment in a later payload proves as much as the frame itself.
      */
-    public static Behind behind(ByteBuffer bytes, int from, long lsn, @Nullable SegmentHeader header) {
+    public static Remainder scanRemainder(ByteBuffer bytes, int from, long lsn, @Nullable SegmentHeader header) {
         boolean ofSegment = false;
         Integer salt = header != null ? Integer.valueOf(header.salt()) : saltOfFirstFrame(bytes, lsn);
         int last = bytes.limit() - FrameFormat.HEADER_BYTES; // a truncated file may end between two multiples of 8
         int step = salt == null ? Blocks.BYTES : FrameFormat.ALIGNMENT;
-        int at = from + believableBytes(bytes, from, lsn, salt);
+        int at = from + plausibleBytes(bytes, from, lsn, salt);
         if (salt == null) {
             at = (int) Blocks.roundUp(at);
         }
@@ -159,14 +159,14 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long vou
             FrameFormat.Header frame = candidate(bytes, at, salt);
             if (frame != null) {
                 if (lsn < frame.durableLsn() && frame.durableLsn() <= frame.firstLsn()) {
-                    return new Behind(frame.firstLsn(), true);
+                    return new Remainder(frame.firstLsn(), true);
                 }
                 ofSegment = true;
             }
             int next = at + (frame == null ? step : frame.length());
             at = salt == null ? (int) Blocks.roundUp(next) : next;
         }
-        return new Behind(-1, ofSegment);
+        return new Remainder(-1, ofSegment);
     }
 
     /** Number of zero bytes from {@code at} on, limited by the size of {@code zeros}. */
@@ -199,7 +199,7 @@ public record TailScan(FrameIndex index, long endLsn, long endPosition, long vou
      * Returns the number of bytes up to the end of the records of the bad frame at {@code at} if its header is credible,
      * otherwise 0. A flipped bit in the length is noticed, because the length must match the records or the block.
      */
-    public static int believableBytes(ByteBuffer bytes, int at, long lsn, @Nullable Integer salt) {
+    public static int plausibleBytes(ByteBuffer bytes, int at, long lsn, @Nullable Integer salt) {
         int length = FrameFormat.plausibleLength(bytes, at, bytes.limit() - at);
         if (length < 0
                 || FrameFormat.firstLsn(bytes, at) != lsn

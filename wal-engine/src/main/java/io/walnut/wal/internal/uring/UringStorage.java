@@ -43,16 +43,16 @@ final class UringStorage extends ForwardingStorage {
 
     @Override
     public DurableWrites durableWrites(int depth) throws IOException {
-        DurableWrites inTurn = files.durableWrites(depth);
+        DurableWrites sequential = files.durableWrites(depth);
         try {
-            return new UringWrites(calls, inTurn, depth);
+            return new UringWrites(calls, sequential, depth);
         } catch (IOException e) {
             LOG.warn(
                     "cannot create an io_uring with {} entries for {}; using the portable backend: {}",
                     depth,
                     directory,
                     e.getMessage());
-            return inTurn;
+            return sequential;
         }
     }
 

@@ -58,7 +58,7 @@ final class UringWrites implements DurableWrites {
     private record Done(int token, @Nullable IOException failure) {}
 
     private final Ring ring;
-    private final DurableWrites inTurn;
+    private final DurableWrites sequential;
     private final Slot[] slots;
     private final ArrayDeque<Slot> idle;
     private final ArrayDeque<Done> done = new ArrayDeque<>();
@@ -67,12 +67,12 @@ final class UringWrites implements DurableWrites {
     /**
      * Creates a queue with its own ring.
      *
-     * @param inTurn takes the writes that cannot use the ring; closed with this queue
+     * @param sequential takes the writes that cannot use the ring; closed with this queue
      * @throws IOException if the ring cannot be created
      */
-    UringWrites(SystemCalls calls, DurableWrites inTurn, int depth) throws IOException {
+    UringWrites(SystemCalls calls, DurableWrites sequential, int depth) throws IOException {
         this.ring = Ring.open(calls, depth);
-        this.inTurn = inTurn;
+        this.sequential = sequential;
         this.slots = new Slot[depth];
         this.idle = new ArrayDeque<>(depth);
         for (int i = 0; i < depth; i++) {
@@ -88,7 +88,7 @@ final class UringWrites implements DurableWrites {
         }
         Descriptor descriptor = file instanceof UringFile own && own.takes(source, position) ? descriptorOf(own) : null;
         if (descriptor == null || !begin(descriptor, file, source, position, token)) {
-            inTurn.submit(file, source, position, token);
+            sequential.submit(file, source, position, token);
         }
     }
 
@@ -151,8 +151,8 @@ final class UringWrites implements DurableWrites {
 
     @Override
     public int await() throws IOException {
-        if (inTurn.inFlight() > 0) {
-            return inTurn.await();
+        if (sequential.inFlight() > 0) {
+            return sequential.await();
         }
         Done first = done.isEmpty() ? next() : done.remove();
         if (first.failure != null) {
@@ -211,12 +211,12 @@ final class UringWrites implements DurableWrites {
 
     @Override
     public boolean ready() {
-        return inTurn.ready() || !done.isEmpty() || ring.hasCompletion();
+        return sequential.ready() || !done.isEmpty() || ring.hasCompletion();
     }
 
     @Override
     public int inFlight() {
-        return slots.length - idle.size() + done.size() + inTurn.inFlight();
+        return slots.length - idle.size() + done.size() + sequential.inFlight();
     }
 
     @Override
@@ -232,7 +232,7 @@ final class UringWrites implements DurableWrites {
             awaitWithoutCalls();
         }
         ring.close();
-        inTurn.close();
+        sequential.close();
         for (Slot slot : slots) {
             if (slot.file != null) {
                 LOG.error("a write to {} at {} did not complete; its buffer is never freed", slot.name, slot.position);

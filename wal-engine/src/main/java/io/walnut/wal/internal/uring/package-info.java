@@ -3,7 +3,7 @@
  * needs no native library.
  *
  * <pre>
- * Backends: chooses the storage of a directory
+ * BackendSelector: chooses the storage of a directory
  * UringStorage, UringFile ── all other calls ──> FileChannelStorage
  *   UringWrites (the queue) ──> Ring ──> SystemCalls (Libc)
  * </pre>

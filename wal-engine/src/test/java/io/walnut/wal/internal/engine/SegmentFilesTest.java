@@ -38,7 +38,7 @@ class SegmentFilesTest {
     }
 
     @Test
-    void aSegmentThatNobodyPreparesIsNotWaitedFor() {
+    void aSegmentWithoutAThreadToPrepareItIsNotWaitedFor() {
         locked(files::prepareAhead);
 
         assertThat(files.isBusy()).isFalse();
@@ -47,14 +47,14 @@ class SegmentFilesTest {
     }
 
     @Test
-    void aSealingThatNobodyDoesIsToBeTriedAgain() {
+    void sealingWithoutAThreadIsRetried() {
         locked(files::sealFullInBackground);
 
         assertThat(files.isBusy()).isFalse();
         assertThat(files.isSealingBehind()).isTrue();
     }
 
-    /** A sync that fails tells one caller, and the group that waits for this segment has to be the one. */
+    /** A failed sync is reported to one caller only, which must be the group that waits for this segment. */
     @Test
     void aSegmentThatTheNextGroupMakesDurableIsLeftToIt() throws Exception {
         Segment full = segment(0, 5);

@@ -11,9 +11,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Whatever bytes a file has: what reads them says that they are wrong by its own type, or takes them for what is written again
- * as the same. Checksums are made right first, or nothing behind them would be reached. In the build only the seeds run; how to
- * fuzz: docs/internals/testing.md.
+ * For any bytes, a reader either throws its own exception or returns a value that encodes to the same bytes. Checksums are
+ * corrected first, because the code behind them would otherwise not be reached. The build runs only the seeds;
+ * docs/internals/testing.md describes how to fuzz.
  */
 @Tag("jazzer")
 class FormatFuzzTest {
@@ -26,12 +26,12 @@ class FormatFuzzTest {
     }
 
     /** With the checksum that it should have, behind the version. */
-    private static ByteBuffer mended(byte[] bytes, int length) {
-        ByteBuffer mended = littleEndian(bytes);
-        if (mended.limit() >= length && length >= AT_CRC + Integer.BYTES) {
-            mended.putInt(AT_CRC, Checksum.without(mended, AT_CRC, length));
+    private static ByteBuffer withChecksum(byte[] bytes, int length) {
+        ByteBuffer buffer = littleEndian(bytes);
+        if (buffer.limit() >= length && length >= AT_CRC + Integer.BYTES) {
+            buffer.putInt(AT_CRC, Checksum.without(buffer, AT_CRC, length));
         }
-        return mended;
+        return buffer;
     }
 
     private static byte[] bytes(ByteBuffer buffer) {
@@ -58,7 +58,7 @@ class FormatFuzzTest {
     @FuzzTest
     void manifest(byte[] input) throws Exception {
         try {
-            Manifest read = Manifest.read(mended(input, input.length));
+            Manifest read = Manifest.read(withChecksum(input, input.length));
             same(read, Manifest.read(read.encode()));
         } catch (InvalidBytesException | NewerVersionException e) {
             // typed
@@ -73,7 +73,7 @@ class FormatFuzzTest {
     @FuzzTest
     void cleanMarker(byte[] input) throws Exception {
         try {
-            CleanMarker read = CleanMarker.read(mended(input, input.length));
+            CleanMarker read = CleanMarker.read(withChecksum(input, input.length));
             same(read, CleanMarker.read(read.encode()));
         } catch (InvalidBytesException | NewerVersionException e) {
             // typed
@@ -90,7 +90,7 @@ class FormatFuzzTest {
     @FuzzTest
     void segmentHeader(byte[] input) throws Exception {
         try {
-            SegmentHeader read = SegmentHeader.read(mended(input, SegmentHeader.BYTES));
+            SegmentHeader read = SegmentHeader.read(withChecksum(input, SegmentHeader.BYTES));
             ByteBuffer again = ByteBuffer.allocate(SegmentHeader.BYTES).order(ByteOrder.LITTLE_ENDIAN);
             read.write(again);
             same(read, SegmentHeader.read(again));
@@ -152,7 +152,7 @@ class FormatFuzzTest {
         try {
             FrameFormat.Header header = FrameFormat.read(bytes, 0, bytes.limit());
             if (FrameFormat.codec(bytes, 0) != 0) {
-                return; // its records are for who decompresses them
+                return; // its records are checked when they are decompressed
             }
             int record = FrameFormat.HEADER_BYTES;
             int end = record + header.payloadBytes();

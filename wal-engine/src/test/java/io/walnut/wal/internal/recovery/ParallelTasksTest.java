@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What the workers of an open have opened when one of them fails is known, to be closed again. */
+/** If a task fails, the results of the others are still returned, so that their files can be closed. */
 class ParallelTasksTest {
     private final List<Integer> done = new ArrayList<>();
     private final AtomicInteger made = new AtomicInteger();
@@ -34,14 +34,14 @@ class ParallelTasksTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2})
-    void aThreadThatIsNotToBeHadFailsTheOpen(int threads) {
+    void aThreadThatCannotBeCreatedFailsTheOpen(int threads) {
         assertThatThrownBy(() -> ParallelTasks.each(3, 10, this::make, done, noMoreThan(threads)))
                 .isInstanceOf(OutOfMemoryError.class);
         assertThat(done).hasSize(made.get()).hasSize(threads);
     }
 
     @Test
-    void withEnoughOfThemAllIsDoneInOrder() throws Exception {
+    void resultsAreInOrder() throws Exception {
         ParallelTasks.each(3, 10, this::make, done, noMoreThan(3));
         assertThat(done).containsExactly(0, 1, 2, 3, 4, 5, 6, 7, 8, 9);
     }

@@ -74,8 +74,8 @@ class UringFaultsTest {
     /** A part of a block is written once more, from its beginning. */
     @ParameterizedTest
     @ValueSource(ints = {BLOCK, 3 * BLOCK, BLOCK + 512})
-    void aShortWriteIsGoneOnWith(int most) throws Exception {
-        MeddlingCalls calls = new MeddlingCalls();
+    void aShortWriteIsContinued(int most) throws Exception {
+        FaultInjectingCalls calls = new FaultInjectingCalls();
         try (Storage storage = BackendSelector.open(directory, true, Backend.IO_URING, () -> calls);
                 StorageFile file = storage.create("a");
                 DurableWrites writes = storage.durableWrites(2)) {
@@ -102,8 +102,8 @@ class UringFaultsTest {
     }
 
     @Test
-    void noRoomIsToldByItsType() throws Exception {
-        MeddlingCalls calls = new MeddlingCalls();
+    void aFullDiskHasItsOwnException() throws Exception {
+        FaultInjectingCalls calls = new FaultInjectingCalls();
         try (FileOutputStream full = new FileOutputStream("/dev/full");
                 Storage storage = BackendSelector.open(directory, true, Backend.IO_URING, () -> calls);
                 StorageFile file = storage.create("a");
@@ -124,8 +124,8 @@ class UringFaultsTest {
     }
 
     @Test
-    void noRoomOnTheRingPoisonsTheLogAndLosesNothing() throws Exception {
-        MeddlingCalls calls = new MeddlingCalls();
+    void aFullDiskOnTheRingPoisonsTheLogAndLosesNothing() throws Exception {
+        FaultInjectingCalls calls = new FaultInjectingCalls();
         int acknowledged = 0;
         try (FileOutputStream full = new FileOutputStream("/dev/full")) {
             assertThat(full.getFD().valid()).isTrue();
@@ -156,7 +156,7 @@ class UringFaultsTest {
 
     @Test
     void atTheLimitOfDescriptorsAWriteWaitsForTheOneOfAnother() throws Exception {
-        MeddlingCalls calls = new MeddlingCalls();
+        FaultInjectingCalls calls = new FaultInjectingCalls();
         try (Storage storage = BackendSelector.open(directory, true, Backend.IO_URING, () -> calls);
                 StorageFile file = storage.create("a");
                 DurableWrites writes = storage.durableWrites(3)) {
@@ -174,12 +174,10 @@ class UringFaultsTest {
         }
     }
 
-    /**
-     * Else the memory would be given to somebody else, and the next open could read the file before the write has come there.
-     */
+    /** Otherwise the memory could be reused, and the next open could read the file before the write has reached it. */
     @Test
-    void aRingThatNobodyCanWaitOnIsClosedWhenItsWritesAreDone() throws Exception {
-        MeddlingCalls calls = new MeddlingCalls();
+    void aRingThatCannotBeWaitedOnIsClosedWhenItsWritesAreDone() throws Exception {
+        FaultInjectingCalls calls = new FaultInjectingCalls();
         long descriptors;
         try (Storage storage = BackendSelector.open(directory, true, Backend.IO_URING, () -> calls);
                 StorageFile file = storage.create("a")) {
@@ -253,7 +251,7 @@ class UringFaultsTest {
     }
 
     @Test
-    void whereAFilterForbidsIoUringTheLogGoesOnWithout() throws Exception {
+    void theLogFallsBackIfSeccompForbidsIoUring() throws Exception {
         fallsBack(
                 "seccomp",
                 "io_uring cannot be used: io_uring_setup: EPERM, not permitted",
@@ -261,11 +259,11 @@ class UringFaultsTest {
     }
 
     @Test
-    void whereJavaDeniesNativeAccessTheLogGoesOnWithout() throws Exception {
+    void theLogFallsBackIfJavaDeniesNativeAccess() throws Exception {
         fallsBack("nothing", "io_uring cannot be used: native access is not enabled", "--illegal-native-access=deny");
     }
 
-    /** A log that was written through a ring is gone on with by a process that may not. */
+    /** A process that may not use io_uring continues a log that was written through a ring. */
     private void fallsBack(String how, String reason, String flag) throws Exception {
         int before = 30;
         try (Wal wal = Wal.open(directory, WalOptions.defaults().withBackend(Backend.IO_URING))) {

@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.UUID;
 
 /** A directory in memory, the log in it, and what a power cut would leave of it now. */
-final class Disk {
+final class InMemoryDisk {
     private static final int SEGMENT_BYTES = 32 << 10;
     private static final int RECORD_BYTES = 3_900;
     private static final int BATCH_BYTES = 4_000; // fills a block with its frame; four of them are in memory at once
@@ -20,11 +20,11 @@ final class Disk {
     private final FaultyStorage storage = new FaultyStorage();
     private final long segmentBytes;
 
-    Disk() {
+    InMemoryDisk() {
         this(SEGMENT_BYTES);
     }
 
-    Disk(long segmentBytes) {
+    InMemoryDisk(long segmentBytes) {
         this.segmentBytes = segmentBytes;
     }
 

@@ -18,17 +18,17 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 
-/** Damages one file everywhere, and holds what an open says against what is expected of that part of it. */
-final class Damage {
-    /** What came of one damage. */
+/** Damages every part of one file, and compares the result of an open with what is expected for that part. */
+final class DamageHarness {
+    /** The outcome of one damage. */
     enum Outcome {
         /** The open refused, and changed nothing. */
         REFUSED_AT_OPEN,
-        /** The open did not look at these bytes; reading them refused. */
+        /** The open did not read these bytes, and a later read failed. */
         REFUSED_AT_READ,
         /** The adoption refused, and the log was as before. */
         REFUSED_AT_ADOPTION,
-        /** Everything is there, and the recovery report tells of the damage. */
+        /** All records are there, and the recovery report mentions the damage. */
         SAID,
         /** Everything is there: no record depends on these bytes. */
         HARMLESS,
@@ -46,18 +46,18 @@ final class Damage {
     private final List<String> violations = new ArrayList<>();
     private int done;
 
-    /** The log may see the storage through a wrapper, which is how this is shown to find what it is there to find. */
-    Damage(Example example, UnaryOperator<Storage> wrapper) {
+    /** A wrapper around the storage can plant a bug, to show that the harness finds it. */
+    DamageHarness(Example example, UnaryOperator<Storage> wrapper) {
         this.example = example;
         this.wrapper = wrapper;
     }
 
-    /** How often what came of it, by part of the file. */
+    /** Counts of the outcomes, by part of the file. */
     Map<String, Integer> outcomes() {
         return outcomes;
     }
 
-    /** What was not as expected; empty is good. */
+    /** The unexpected outcomes. */
     List<String> violations() {
         return violations;
     }
@@ -133,13 +133,13 @@ final class Damage {
     }
 
     private Outcome read(Wal wal, FaultyStorage storage, int length) throws WalException {
-        LogModel found;
+        ExpectedLog found;
         try {
             found = Scenario.contents(wal);
         } catch (WalCorruptException e) {
             return Outcome.REFUSED_AT_READ;
         }
-        LogModel acknowledged = example.acknowledged();
+        ExpectedLog acknowledged = example.acknowledged();
         if (found.equals(acknowledged)) {
             if (done % TRIED_OUT == 0) {
                 tryOut(wal, storage, found);
@@ -153,7 +153,7 @@ final class Damage {
     }
 
     /** Which of the two losses that cannot be told from a crash it is. */
-    private Outcome lost(Wal wal, LogModel found, int length) {
+    private Outcome lost(Wal wal, ExpectedLog found, int length) {
         List<Verdict> verdicts = wal.recoveryReport().segments().stream()
                 .map(SegmentFinding::verdict)
                 .toList();
@@ -185,9 +185,9 @@ final class Damage {
         }
     }
 
-    /** What did no harm does none later either. */
-    private static void tryOut(Wal wal, FaultyStorage storage, LogModel found) throws WalException {
-        List<LogModel.Entry> more = List.of(new LogModel.Entry(7, "after"));
+    /** Damage that did no harm at the open must do none later. */
+    private static void tryOut(Wal wal, FaultyStorage storage, ExpectedLog found) throws WalException {
+        List<ExpectedLog.Entry> more = List.of(new ExpectedLog.Entry(7, "after"));
         wal.append(Scenario.encode(more));
         try (Wal again = Wal.open(FaultyStorage.of(storage.contents()), Scenario.options())) {
             if (!Scenario.contents(again).equals(found.with(more))) {

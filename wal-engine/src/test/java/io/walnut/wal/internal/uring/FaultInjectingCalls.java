@@ -5,7 +5,7 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 
 /** The system's calls, with changes to the writes that are on their way to the kernel. */
-final class MeddlingCalls implements SystemCalls {
+final class FaultInjectingCalls implements SystemCalls {
     private static final long OFFSET_SQES = 0x10000000L;
     private static final int EBADF = 9;
     private static final int EMFILE = 24;
@@ -21,13 +21,13 @@ final class MeddlingCalls implements SystemCalls {
     private volatile boolean opens = true;
 
     /** From now on a write is at most so long: the kernel says that it wrote no more. */
-    MeddlingCalls shorten(int bytes) {
+    FaultInjectingCalls shorten(int bytes) {
         most = bytes;
         return this;
     }
 
     /** From now on they go to this descriptor; to their own again when it is negative. */
-    MeddlingCalls redirect(int number) {
+    FaultInjectingCalls redirect(int number) {
         descriptor = number;
         return this;
     }

@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** A file system of its own in a file, mounted through a loop device, that can lose its power. Takes root. */
-final class LoopDisk implements AutoCloseable {
+final class LoopFileSystem implements AutoCloseable {
     private static final long BYTES = 320L << 20; // the least that xfs takes is 300 MB
     private static final int SHUTDOWN = 0x8004_587D; // EXT4_IOC_SHUTDOWN and XFS_IOC_GOINGDOWN: _IOR('X', 125, u32)
     private static final int NO_LOG_FLUSH = 2;
@@ -24,19 +24,20 @@ final class LoopDisk implements AutoCloseable {
     private final Path image;
     private final Path mountPoint;
 
-    private LoopDisk(Path image, Path mountPoint) {
+    private LoopFileSystem(Path image, Path mountPoint) {
         this.image = image;
         this.mountPoint = mountPoint;
     }
 
     /** Skips the test where this cannot be done. */
-    static LoopDisk make(String fileSystem, Path scratch, String... options) throws IOException, InterruptedException {
+    static LoopFileSystem make(String fileSystem, Path scratch, String... options)
+            throws IOException, InterruptedException {
         Path image = scratch.resolve(fileSystem + ".img");
         Path mountPoint = Files.createDirectories(scratch.resolve(fileSystem));
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(BYTES);
         }
-        LoopDisk disk = new LoopDisk(image, mountPoint);
+        LoopFileSystem disk = new LoopFileSystem(image, mountPoint);
         try {
             var command = new ArrayList<>(List.of("mkfs." + fileSystem, "-q", fileSystem.equals("xfs") ? "-f" : "-F"));
             command.addAll(List.of(options));

@@ -12,15 +12,15 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A disk that is full while the log works in the background, and has room again later. */
+/** The disk fills up during background work, and has free space again later. */
 @Timeout(30)
-class FullDiskTest {
+class WalFullDiskTest {
     private static final String LARGE = "x".repeat(10 << 10);
 
     private final FaultyStorage storage = new FaultyStorage();
     private final List<String> appended = new ArrayList<>();
 
-    /** A write into a file that is there already, zero-filled, needs no room; anything longer or new does. */
+    /** A write into an existing zero-filled file needs no space. Extending or creating a file does. */
     private void fill() {
         storage.refuse((_, kind, name) -> {
             boolean header = name.endsWith(" at 0 for 16384") || name.endsWith(" for 12288");
@@ -46,11 +46,11 @@ class FullDiskTest {
     }
 
     @Test
-    void appendsThatHaveRoomGoOnAndTheOthersWorkAgainWhenThereIsSpace() throws Exception {
+    void appendsThatFitSucceedAndTheOthersDoWhenSpaceIsFreed() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.inline())) {
             append(wal);
             fill();
-            append(wal); // room in the active segment
+            append(wal); // space in the active segment
             append(wal); // and in the prepared one
             append(wal);
             appendUntilFull(wal);
@@ -82,7 +82,7 @@ class FullDiskTest {
     }
 
     @Test
-    void theLogsOwnThreadTriesAgain() throws Exception {
+    void theSyncThreadTriesAgain() throws Exception {
         try (Wal wal = Wal.open(storage, Logs.threads())) {
             append(wal);
             Logs.await(
@@ -99,7 +99,7 @@ class FullDiskTest {
     }
 
     @Test
-    void aSyncThatFailsWhileSealingPoisonsForGood() throws Exception {
+    void aSyncThatFailsWhileSealingPoisonsPermanently() throws Exception {
         Wal wal = Wal.open(storage, Logs.inline());
         append(wal);
         append(wal);

@@ -13,8 +13,8 @@ import java.util.Objects;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 
-/** What proves that a record that cannot be read had been durable, and what only looks like it. */
-class EvidenceTest {
+/** Which frames prove that an unreadable record had been durable, and which only seem to. */
+class DurabilityProofTest {
     private static final String SEGMENT = "00000000000000000000.seg";
     private static final int FIRST = 4096;
     private static final int SECOND = 8192;
