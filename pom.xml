@@ -22,6 +22,7 @@
     <module>client/testcontainers</module>
     <module>wal-engine</module>
     <module>raft-node</module>
+    <module>client/cli</module>
     <module>deploy</module>
     <module>chaos-tests</module>
     <module>client/spring-boot-starter</module>
@@ -109,6 +110,12 @@
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>
+        <artifactId>walnut-client</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
         <artifactId>walnut-wal-engine</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -146,6 +153,17 @@
       <dependency>
         <groupId>io.walnut</groupId>
         <artifactId>walnut-raft-node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
+        <artifactId>walnut-raft-node</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
+        <artifactId>walnut-cli</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -19,6 +19,10 @@
       <artifactId>walnut-raft-node</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.walnut</groupId>
+      <artifactId>walnut-cli</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.google.guava</groupId>
       <artifactId>guava</artifactId>
     </dependency>

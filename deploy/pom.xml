@@ -21,7 +21,7 @@
   <dependencies>
     <dependency>
       <groupId>io.walnut</groupId>
-      <artifactId>walnut-raft-node</artifactId>
+      <artifactId>walnut-cli</artifactId>
     </dependency>
     <dependency>
       <groupId>com.marcnuri.helm-java</groupId>

@@ -28,7 +28,7 @@
   <dependencies>
     <dependency>
       <groupId>io.walnut</groupId>
-      <artifactId>walnut-raft-node</artifactId>
+      <artifactId>walnut-cli</artifactId>
     </dependency>
     <dependency>
       <groupId>org.apache.activemq</groupId>

@@ -13,27 +13,17 @@ import com.tngtech.archunit.lang.ArchRule;
 class ArchitectureTest {
     /** It runs on older Javas, in other people's services. */
     @ArchTest
-    static final ArchRule theClientKnowsNeitherServerNorEngine = noClasses()
+    static final ArchRule theClientKnowsNothingOfTheServerTheEngineOrTheCommandLine = noClasses()
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("io.walnut.node..", "io.walnut.wal..", "org.apache.ratis..");
-
-    @ArchTest
-    static final ArchRule theLibraryKnowsNothingOfTheCommandLine = noClasses()
-            .that()
-            .resideInAnyPackage("io.walnut.client..", "io.walnut.protocol..")
-            .should()
-            .dependOnClassesThat()
-            .resideInAnyPackage("io.walnut.cli..", "picocli..", "me.tongfei..", "com.github.freva..");
-
-    /** It is a user of the library like any other. */
-    @ArchTest
-    static final ArchRule theCommandLineReachesAClusterThroughTheLibraryAlone = noClasses()
-            .that()
-            .resideInAPackage("io.walnut.cli..")
-            .should()
-            .dependOnClassesThat()
-            .resideInAnyPackage("io.grpc..", "com.google.protobuf..");
+            .resideInAnyPackage(
+                    "io.walnut.node..",
+                    "io.walnut.wal..",
+                    "org.apache.ratis..",
+                    "io.walnut.cli..",
+                    "picocli..",
+                    "me.tongfei..",
+                    "com.github.freva..");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

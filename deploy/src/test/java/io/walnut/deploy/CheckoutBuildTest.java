@@ -26,7 +26,7 @@ class CheckoutBuildTest {
     void createCheckout() throws IOException {
         FakeCheckout.create(root);
         greeting("one", "a");
-        write("raft-node/src/main/java/io/walnut/node/Main.java", """
+        write("client/cli/src/main/java/io/walnut/node/Main.java", """
                 package io.walnut.node;
                 class Main {
                     public static void main(String[] args) { System.out.print(p.Greeting.text() + p.Greeting.Inner.CONSTANT); }
@@ -45,7 +45,7 @@ class CheckoutBuildTest {
                 mkdir -p $home/lib
                 cp -R deploy/src/distribution/bin $home
                 "$JAVA_HOME/bin/jar" -cf $home/lib/walnut-client-1.jar -C $classes p
-                "$JAVA_HOME/bin/jar" -cf $home/lib/walnut-raft-node-1.jar -C $classes io
+                "$JAVA_HOME/bin/jar" -cf $home/lib/walnut-cli-1.jar -C $classes io
                 """);
     }
 

@@ -11,8 +11,15 @@ final class FakeCheckout {
     private FakeCheckout() {}
 
     static void create(Path root) throws IOException {
-        for (String module :
-                List.of("", "client", "client/testcontainers", "wal-engine", "raft-node", "deploy", "chaos-tests")) {
+        for (String module : List.of(
+                "",
+                "client",
+                "client/cli",
+                "client/testcontainers",
+                "wal-engine",
+                "raft-node",
+                "deploy",
+                "chaos-tests")) {
             Files.createDirectories(root.resolve(module).resolve("src/main"));
             Files.createDirectories(root.resolve(module).resolve("src/assembly"));
             Files.createFile(root.resolve(module).resolve("pom.xml"));

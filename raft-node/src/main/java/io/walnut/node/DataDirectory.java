@@ -13,8 +13,8 @@ import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /** The node's data directory. While it is open, no other process can open it. */
-final class DataDirectory implements AutoCloseable {
-    static final String LOCK_FILE = "node.lock";
+public final class DataDirectory implements AutoCloseable {
+    public static final String LOCK_FILE = "node.lock";
     private static final int MAX_OWNER_BYTES = 64;
 
     private final Path directory;
@@ -26,7 +26,7 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /** Locks the directory, and creates it if it is missing. */
-    static DataDirectory open(Path directory) throws StartException {
+    public static DataDirectory open(Path directory) throws StartException {
         Path absolute = directory.toAbsolutePath().normalize();
         try {
             Files.createDirectories(absolute, OwnerOnly.directory(absolute));
@@ -100,16 +100,16 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /** Returns the absolute path of the directory. */
-    Path path() {
+    public Path path() {
         return directory;
     }
 
     /** Returns the directory in which the Raft group stores its log and snapshots. */
-    Path raft() {
+    public Path raft() {
         return raftIn(directory);
     }
 
-    static Path raftIn(Path dataDirectory) {
+    public static Path raftIn(Path dataDirectory) {
         return dataDirectory.resolve("raft");
     }
 

@@ -2,15 +2,11 @@ package io.walnut.node;
 
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
-import io.walnut.node.config.NodeConfig;
 import io.walnut.node.http.Health;
-import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;
 
@@ -46,59 +42,14 @@ public final class EmbeddedWalnut {
      */
     public static Walnut open(Path directory, Map<String, String> settings, Walnut.Builder client) {
         try {
-            refuseEngineDirectory(directory);
-            return Node.embed(config(directory, settings), client);
+            EmbeddedDirectory.refuseEngineDirectory(directory);
+            return Node.embed(EmbeddedDirectory.config(directory, settings), client);
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         } catch (StartException e) {
-            IOException failure = failure(e);
+            IOException failure = EmbeddedDirectory.failure(e);
             throw new UncheckedIOException(failure.getMessage(), failure);
         }
-    }
-
-    /** Rewords a node's refusal for a user who has named a directory and has no configuration. */
-    static IOException failure(StartException refusal) {
-        return new IOException(
-                String.valueOf(refusal.getMessage())
-                        .replace("node " + GroupKind.EMBEDDED_MEMBER + " cannot start: ", "")
-                        .replace(
-                                "another process (pid "
-                                        + ProcessHandle.current().pid() + "); stop that process",
-                                "this process; close the Walnut that has it open")
-                        .replace(
-                                "stop that process,",
-                                "if that is a node of a cluster, use Walnut.connect; otherwise stop that process,")
-                        .replace("set node.data-dir to", "name"),
-                refusal);
-    }
-
-    static void refuseEngineDirectory(Path directory) throws StartException {
-        if (Files.exists(directory.resolve("MANIFEST")) || Files.exists(directory.resolve("wal/MANIFEST"))) {
-            throw new StartException(
-                    directory + " holds a Wal or a LogStore, whose format differs from that of EmbeddedWalnut;"
-                            + " read its records with the engine and append them to a new directory or a cluster");
-        }
-    }
-
-    static NodeConfig config(Path directory, Map<String, String> settings) throws ConfigException {
-        for (String key : settings.keySet()) {
-            if (key.startsWith("node.") || key.startsWith("cluster.") || key.endsWith(".port") || guardsPorts(key)) {
-                throw new IllegalArgumentException(
-                        key + " cannot be set here; expected a key that is not about a node's identity or ports,"
-                                + " such as limits.record-size");
-            }
-        }
-        Map<String, String> keys = new HashMap<>(settings);
-        keys.put("node.id", GroupKind.EMBEDDED_MEMBER);
-        keys.put("node.bind-host", "127.0.0.1");
-        keys.put("node.data-dir", directory.toAbsolutePath().toString());
-        keys.put("cluster.id", GroupKind.EMBEDDED_ID.toString());
-        keys.put("cluster.peers", GroupKind.EMBEDDED_MEMBER + "=127.0.0.1:7421:7420"); // required, but never used
-        return NodeConfig.load(null, Map.of(), keys);
-    }
-
-    static boolean guardsPorts(String key) {
-        return key.startsWith("tls.") || key.startsWith("access.") || key.startsWith("audit.");
     }
 
     static void awaitReady(Supplier<Health> node, Path directory) throws StartException {

@@ -1,6 +1,5 @@
 package io.walnut.node;
 
-import io.walnut.cli.Build;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConsoleConfig;
 import io.walnut.node.config.NodeConfig;
@@ -20,6 +19,7 @@ import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.node.support.BuildVersion;
 import io.walnut.node.task.CriticalSection;
 import io.walnut.text.SystemErrors;
 import java.io.IOException;
@@ -132,7 +132,7 @@ public final class Node implements AutoCloseable {
             MemberReports reports = new MemberReports();
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
-            GroupLogs logs = new GroupLogs(group, config, Build.version(), metrics, InstantSource.system());
+            GroupLogs logs = new GroupLogs(group, config, BuildVersion.version(), metrics, InstantSource.system());
             opened(opened, logs);
             opened(opened, new StorageWatch(group, logs, config));
             GrpcServer rpc = opened(
@@ -157,7 +157,7 @@ public final class Node implements AutoCloseable {
                             metrics,
                             Map.of(
                                     "version",
-                                    Build.version(),
+                                    BuildVersion.version(),
                                     "java",
                                     Runtime.version().toString()),
                             config.console().shows() == ConsoleConfig.Shows.NONE ? null : api));
@@ -223,7 +223,7 @@ public final class Node implements AutoCloseable {
                 + " to 0.0.0.0 for all of them");
     }
 
-    static RaftOptions options(NodeConfig config, Path raftDirectory) {
+    public static RaftOptions options(NodeConfig config, Path raftDirectory) {
         return RaftOptions.of(
                         config.nodeId(),
                         config.groupId(),

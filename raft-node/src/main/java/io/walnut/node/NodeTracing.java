@@ -1,11 +1,11 @@
 package io.walnut.node;
 
-import io.walnut.cli.Build;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.TracingConfig;
 import io.walnut.node.metrics.Tracing;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.transport.TraceFields;
+import io.walnut.node.support.BuildVersion;
 import java.util.stream.Stream;
 
 /** Connects tracing to the configuration and to the peer port. */
@@ -14,7 +14,7 @@ final class NodeTracing {
 
     static Tracing start(NodeConfig config) {
         TracingConfig tracing = config.tracing();
-        var origin = new Tracing.Origin(config.clusterId(), config.nodeId(), Build.version());
+        var origin = new Tracing.Origin(config.clusterId(), config.nodeId(), BuildVersion.version());
         return tracing.endpoint()
                 .map(endpoint -> Tracing.start(endpoint, tracing.sampleRate(), tracing.maxRate(), origin))
                 .orElse(Tracing.OFF);

@@ -156,40 +156,10 @@ class ArchitectureTest {
                     "io.walnut.node",
                     "io.walnut.node.append..",
                     "io.walnut.node.http..",
-                    "io.walnut.node.local..",
                     "io.walnut.node.metrics..",
                     "io.walnut.node.raft..",
                     "io.walnut.node.grpc..",
                     "io.walnut.wal..");
-
-    /** To local clusters the server is a program with a configuration file, ports and signals. */
-    @ArchTest
-    static final ArchRule localClustersKnowTheServerAsAProgramOnly = noClasses()
-            .that()
-            .resideInAPackage("io.walnut.node.local..")
-            .should()
-            .dependOnClassesThat()
-            .resideInAnyPackage(
-                    "io.walnut.node",
-                    "io.walnut.node.append..",
-                    "io.walnut.node.config..",
-                    "io.walnut.node.http..",
-                    "io.walnut.node.metrics..",
-                    "io.walnut.node.raft..",
-                    "io.walnut.node.grpc..",
-                    "io.walnut.wal..");
-
-    /** And nothing of the server but the command line, which has their verbs, knows of them. */
-    @ArchTest
-    static final ArchRule onlyTheCommandLineKnowsLocalClusters = classes()
-            .that()
-            .resideInAPackage("io.walnut.node.local..")
-            .should()
-            .onlyHaveDependentClassesThat()
-            .belongToAnyOf(Main.class)
-            .orShould()
-            .onlyHaveDependentClassesThat()
-            .resideInAnyPackage("io.walnut.node.local..", "io.walnut.node.bench..", "io.walnut.node.backup..");
 
     @ArchTest
     static final ArchRule packagesHaveNoCycles =

@@ -3,7 +3,7 @@ package io.walnut.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;

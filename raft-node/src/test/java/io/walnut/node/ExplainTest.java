@@ -2,11 +2,11 @@ package io.walnut.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.cli.explain.ClusterView;
-import io.walnut.cli.explain.MemberSurvey;
-import io.walnut.cli.explain.Questions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.node.explain.ClusterView;
+import io.walnut.node.explain.MemberSurvey;
+import io.walnut.node.explain.Questions;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.http.Health;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -18,7 +18,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

@@ -9,7 +9,7 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.CreateLogRequest;

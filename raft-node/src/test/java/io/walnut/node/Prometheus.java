@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import io.walnut.testing.Prerequisites;
 import java.io.File;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -28,19 +28,18 @@ class ArchitectureTest {
             .that()
             .resideInAPackage("io.walnut.wal..")
             .and()
-            .resideOutsideOfPackages(
-                    "io.walnut.wal.bench..", "io.walnut.wal.metrics..", "io.walnut.wal.internal.compress..")
+            .resideOutsideOfPackages("io.walnut.wal.metrics..", "io.walnut.wal.internal.compress..")
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage("io.walnut.wal..", "java..", "org.slf4j..", "org.jspecify.annotations..");
 
     @ArchTest
-    static final ArchRule nothingOfTheEngineNeedsItsBenchmarkOrItsMetrics = noClasses()
+    static final ArchRule nothingOfTheEngineNeedsItsMetrics = noClasses()
             .that()
-            .resideOutsideOfPackages("io.walnut.wal.bench..", "io.walnut.wal.metrics..")
+            .resideOutsideOfPackages("io.walnut.wal.metrics..")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("io.walnut.wal.bench..", "io.walnut.wal.metrics..");
+            .resideInAnyPackage("io.walnut.wal.metrics..");
 
     @ArchTest
     static final ArchRule onlyOnePackageKnowsTheCompressionLibraries = classes()

@@ -1,6 +1,6 @@
 package io.walnut.chaos.cli;
 
-import io.walnut.cli.Verb;
+import io.walnut.cli.PluginCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
             ExportCommand.class,
             ScorecardCommand.class
         })
-public final class ChaosCommand implements Runnable, Verb {
+public final class ChaosCommand implements Runnable, PluginCommand {
     @Spec
     CommandSpec spec;
 

@@ -2,7 +2,7 @@ package io.walnut.chaos.cli;
 
 import io.walnut.chaos.export.Exports;
 import io.walnut.chaos.export.Form;
-import io.walnut.cli.ExitCode;
+import io.walnut.cli.output.ExitCode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

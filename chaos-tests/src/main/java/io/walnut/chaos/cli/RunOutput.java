@@ -3,7 +3,7 @@ package io.walnut.chaos.cli;
 import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.fault.Nemesis;
 import io.walnut.chaos.run.ChaosRun;
-import io.walnut.cli.Output;
+import io.walnut.cli.output.Output;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.Locale;

@@ -2,8 +2,8 @@ package io.walnut.chaos.cli;
 
 import io.walnut.chaos.scorecard.Markdown;
 import io.walnut.chaos.scorecard.Scorecard;
-import io.walnut.cli.ExitCode;
-import io.walnut.cli.Output;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.Output;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import com.github.dockerjava.api.model.Container;
 import com.github.dockerjava.api.model.Network.Ipam;
 import io.walnut.chaos.cluster.network.LinkProxy;
 import io.walnut.chaos.cluster.network.PacketFilter;
-import io.walnut.node.local.LocalCluster;
+import io.walnut.cli.local.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

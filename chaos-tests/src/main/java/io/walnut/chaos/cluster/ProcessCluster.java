@@ -1,7 +1,7 @@
 package io.walnut.chaos.cluster;
 
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

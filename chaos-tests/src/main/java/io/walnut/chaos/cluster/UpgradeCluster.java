@@ -1,6 +1,6 @@
 package io.walnut.chaos.cluster;
 
-import io.walnut.node.local.LocalCluster;
+import io.walnut.cli.local.LocalCluster;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -11,7 +11,7 @@ public final class Build {
 
     /** Returns the version of Walnut. */
     public static String version() {
-        return io.walnut.cli.Build.version();
+        return io.walnut.node.support.BuildVersion.version();
     }
 
     /**

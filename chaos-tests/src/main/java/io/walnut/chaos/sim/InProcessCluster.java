@@ -8,7 +8,7 @@ import io.walnut.chaos.cluster.Restarts;
 import io.walnut.chaos.cluster.network.Network;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.chaos.bugs.PlantedBug.Chaos;
 import io.walnut.chaos.bugs.PlantedBug.Owner;
 import io.walnut.chaos.bugs.PlantedBug.Suite;
-import io.walnut.cli.Output;
+import io.walnut.cli.output.Output;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -148,13 +148,18 @@ final class Trial {
                 options.addAll(List.of(
                         "-Dwalnut.seed=" + seed,
                         "-cp",
-                        testClasses(module) + File.pathSeparator + classes,
+                        testClassPath(module) + File.pathSeparator + classes,
                         SuiteTrial.class.getName(),
                         result.toString(),
                         testClass));
             }
         }
         return options;
+    }
+
+    /** The tests of the command line start nodes with the helpers of the node's tests. */
+    private static String testClassPath(String module) {
+        return testClasses(module) + (module.equals("client/cli") ? File.pathSeparator + testClasses("raft-node") : "");
     }
 
     /** Not on the class path of this module: the nodes of its clusters would log as the engine's tests do. */

@@ -92,7 +92,7 @@ class CheckCommandTest {
     }
 
     private int run(String... arguments) {
-        CommandLine program = WalnutCli.commandLine(new ChaosCommand());
+        CommandLine program = WalnutCli.commandLine();
         program.setOut(new PrintWriter(out, true));
         program.setErr(new PrintWriter(err, true));
         return program.execute(arguments);

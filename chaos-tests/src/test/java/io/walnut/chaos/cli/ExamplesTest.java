@@ -2,16 +2,17 @@ package io.walnut.chaos.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.cli.WalnutCli;
+import io.walnut.cli.options.RootCommand;
+import io.walnut.cli.output.Terminal;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** {@code MainTest} checks the examples of all other commands, but cannot see these. */
+/** {@code CommandTreeTest} checks the examples of all other commands, but cannot see these. */
 class ExamplesTest {
     @Test
     void theHelpOfEveryVerbHasExamplesThatParse() {
         CommandLine chaos = new CommandLine(new ChaosCommand());
-        CommandLine walnut = WalnutCli.commandLine(chaos);
+        CommandLine walnut = RootCommand.with(Terminal.system(), chaos);
         assertThat(chaos.getSubcommands().values())
                 .isNotEmpty()
                 .allSatisfy(verb -> assertThat(verb.getUsageMessage()

@@ -77,7 +77,7 @@ class ListCommandTest {
 
     private static String run(String... arguments) {
         StringWriter out = new StringWriter();
-        CommandLine program = WalnutCli.commandLine(new ChaosCommand());
+        CommandLine program = WalnutCli.commandLine();
         program.setOut(new PrintWriter(out, true));
         assertThat(program.execute(arguments)).isZero();
         return out.toString();

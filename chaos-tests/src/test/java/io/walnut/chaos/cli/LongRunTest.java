@@ -52,7 +52,7 @@ class LongRunTest {
                     "--ledger=" + LEDGER,
                     "--out=" + OUT);
             System.out.println(String.join(" ", command));
-            int code = WalnutCli.commandLine(new ChaosCommand()).execute(command.toArray(String[]::new));
+            int code = WalnutCli.commandLine().execute(command.toArray(String[]::new));
             if (code != 0) {
                 bad.add(String.format(Locale.ROOT, "%s ended with %d", String.join(" ", command), code));
             }

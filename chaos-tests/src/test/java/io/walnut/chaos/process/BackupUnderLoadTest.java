@@ -2,14 +2,12 @@ package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.cli.Terminal;
 import io.walnut.cli.WalnutCli;
-import io.walnut.cli.storage.ClusterHash;
+import io.walnut.cli.cluster.ClusterHash;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Walnut;
-import io.walnut.node.backup.SnapshotCommand;
-import io.walnut.node.local.FreePorts;
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
+import io.walnut.node.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -85,7 +83,7 @@ class BackupUnderLoadTest {
 
     /** In this process, so that no JVM has to start first. */
     static void snapshot(NodeLayout node) {
-        assertThat(WalnutCli.commandLine(new SnapshotCommand(Terminal.system()))
+        assertThat(WalnutCli.commandLine()
                         .execute("cluster", "snapshot", "--endpoints", node.endpoint(), "--node", node.id()))
                 .isZero();
     }

@@ -3,10 +3,10 @@ package io.walnut.chaos.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.LogInfo;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.LocalCluster;
 import java.io.BufferedWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.CursorLease;
 import io.walnut.client.CursorMove;
 import io.walnut.client.LogAppend;
@@ -12,7 +13,6 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.local.LocalCluster;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

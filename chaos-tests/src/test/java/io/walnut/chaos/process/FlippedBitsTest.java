@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
-import io.walnut.cli.storage.ClusterStorage;
+import io.walnut.cli.cluster.ClusterStorage;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

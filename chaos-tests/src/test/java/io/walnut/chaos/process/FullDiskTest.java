@@ -3,14 +3,14 @@ package io.walnut.chaos.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Alarms;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -2,8 +2,8 @@ package io.walnut.chaos.process;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.cli.Terminal;
 import io.walnut.cli.WalnutCli;
+import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -26,7 +26,7 @@ final class InlineProgram {
                 (endpoints, deadline) -> Walnut.builder().endpoints(endpoints).deadline(deadline),
                 null,
                 false);
-        int code = WalnutCli.commandLine(terminal, new Object[0])
+        int code = WalnutCli.commandLine(terminal)
                 .setErr(new PrintWriter(err, true, UTF_8))
                 .execute(arguments.toArray(String[]::new));
         return new Program.Ended(

@@ -2,9 +2,9 @@ package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.local.KillTrial;
-import io.walnut.node.local.KillTrial.Victims;
-import io.walnut.node.local.LocalCluster;
+import io.walnut.cli.local.KillTrial;
+import io.walnut.cli.local.KillTrial.Victims;
+import io.walnut.cli.local.LocalCluster;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;

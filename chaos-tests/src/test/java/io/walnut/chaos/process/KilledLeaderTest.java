@@ -1,6 +1,6 @@
 package io.walnut.chaos.process;
 
-import io.walnut.node.local.KillTrial.Victims;
+import io.walnut.cli.local.KillTrial.Victims;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

@@ -1,13 +1,13 @@
 package io.walnut.chaos.process;
 
 import io.walnut.chaos.Await;
-import io.walnut.cli.storage.ClusterHash;
+import io.walnut.cli.cluster.ClusterHash;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Appender;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.NodeLayout;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.cli.local.LocalCluster;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogReader;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.FreePorts;
-import io.walnut.node.local.LocalCluster;
+import io.walnut.node.net.FreePorts;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;

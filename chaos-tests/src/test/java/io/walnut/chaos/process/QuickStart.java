@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
 import io.walnut.chaos.sim.Training;
-import io.walnut.node.local.LocalCluster;
+import io.walnut.cli.local.LocalCluster;
 import java.io.File;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;

@@ -2,11 +2,11 @@ package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.FreePorts;
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
+import io.walnut.node.net.FreePorts;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;

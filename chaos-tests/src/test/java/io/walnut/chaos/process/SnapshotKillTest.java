@@ -3,9 +3,9 @@ package io.walnut.chaos.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.LocalCluster;
-import io.walnut.node.local.NodeLayout;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.chaos.OldVersion;
 import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.node.local.LocalCluster;
+import io.walnut.cli.local.LocalCluster;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import io.walnut.chaos.history.Outcome;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;

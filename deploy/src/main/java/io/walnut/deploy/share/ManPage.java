@@ -1,6 +1,6 @@
 package io.walnut.deploy.share;
 
-import io.walnut.cli.Build;
+import io.walnut.node.support.BuildVersion;
 import java.util.List;
 import java.util.Locale;
 import picocli.CommandLine;
@@ -39,7 +39,7 @@ final class ManPage {
     }
 
     private String render() {
-        line(".TH " + name(command).toUpperCase(Locale.ROOT) + " 1 \"\" \"Walnut " + Build.version() + "\"");
+        line(".TH " + name(command).toUpperCase(Locale.ROOT) + " 1 \"\" \"Walnut " + BuildVersion.version() + "\"");
         line(".nh\n.ad l"); // a hyphenated option could not be copied
         line(".SH NAME");
         text(name(command) + " - " + summary(command));

@@ -2,12 +2,10 @@ package io.walnut.node.support;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
-import io.walnut.cli.Build;
-import io.walnut.cli.Output;
 import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.logging.RecentLines;
 import io.walnut.node.metrics.Exposition;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.text.Printable;
@@ -18,7 +16,9 @@ import java.lang.management.ManagementFactory;
 import java.lang.management.RuntimeMXBean;
 import java.lang.management.ThreadInfo;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -34,6 +34,8 @@ public final class NodeReport {
 
     /** Sizes and switches of the JVM. Other options have free text, which may be a secret. */
     private static final Pattern PLAIN_OPTION = Pattern.compile("-XX:[+-]\\w+|(-XX:\\w+=|-X[a-z]{2})[0-9.]+[kKmMgG]?");
+
+    private static final ObjectMapper JSON = new ObjectMapper();
 
     private static volatile @Nullable EffectiveConfig started;
 
@@ -61,19 +63,19 @@ public final class NodeReport {
         // One by one, so that a key that was cut off does not hide all later lines.
         files.put(
                 "node.log",
-                RecentLines.ofThisProcess().stream()
+                LogControl.ofThisProcess().map(LogControl::recentLines).orElse(List.of()).stream()
                         .map(line -> Secrets.hide(line) + "\n")
                         .collect(Collectors.joining()));
         files.replaceAll((_, text) -> text.length() > MOST_CHARS ? text.substring(0, MOST_CHARS) + "\n[cut]\n" : text);
         return files;
     }
 
-    private String process() {
+    private String process() throws IOException {
         RuntimeMXBean jvm = ManagementFactory.getRuntimeMXBean();
         Runtime runtime = Runtime.getRuntime();
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("node", config.nodeId());
-        fields.put("version", Build.version());
+        fields.put("version", BuildVersion.version());
         fields.put("java", jvm.getVmVendor() + " " + Runtime.version());
         fields.put(
                 "system",
@@ -93,23 +95,34 @@ public final class NodeReport {
                 jvm.getInputArguments().stream()
                         .filter(PLAIN_OPTION.asMatchPredicate())
                         .toList());
-        return Output.json(fields) + "\n";
+        return JSON.writeValueAsString(fields) + "\n";
     }
 
     /** A node that another program has started in its own process has values without origins. */
-    private String configuration() {
+    private String configuration() throws IOException {
         EffectiveConfig effective = started;
-        return Output.json(
-                        effective != null && effective.config().equals(config)
-                                ? ConfigCommand.rows(effective)
-                                : config.toString())
+        return JSON.writeValueAsString(
+                        effective != null && effective.config().equals(config) ? rows(effective) : config.toString())
                 + "\n";
+    }
+
+    /** Returns each value with its origin and without secrets, as {@code walnut config show} prints it. */
+    public static List<Map<String, @Nullable Object>> rows(EffectiveConfig effective) {
+        List<Map<String, @Nullable Object>> rows = new ArrayList<>();
+        effective.values().forEach((key, found) -> {
+            Map<String, @Nullable Object> row = new LinkedHashMap<>();
+            row.put("key", key);
+            row.put("value", Secrets.hide(found.text()));
+            row.put("origin", found.origin().toString());
+            rows.add(row);
+        });
+        return rows;
     }
 
     private String metrics() throws IOException {
         ByteArrayOutputStream text = new ByteArrayOutputStream();
-        Map<String, String> build =
-                Map.of("version", Build.version(), "java", Runtime.version().toString());
+        Map<String, String> build = Map.of(
+                "version", BuildVersion.version(), "java", Runtime.version().toString());
         PrometheusTextFormatWriter.create()
                 .write(text, Exposition.of(metrics, build).scrape());
         return text.toString(UTF_8);

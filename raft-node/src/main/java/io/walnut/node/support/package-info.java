@@ -1,4 +1,4 @@
-/** The commands {@code walnut selftest ...} and {@code walnut config ...}, and what a node adds to a support bundle. */
+/** What a node adds to a support bundle: its version, configuration, threads and latest log lines. */
 @NullMarked
 package io.walnut.node.support;
 

@@ -8,7 +8,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.Node;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

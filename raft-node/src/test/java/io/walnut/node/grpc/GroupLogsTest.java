@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.transport.Peer;

@@ -3,7 +3,7 @@ package io.walnut.node.raft;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.transport.Peer;

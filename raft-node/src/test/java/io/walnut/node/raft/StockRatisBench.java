@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.client.LogReader;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.certs.DevAuthority;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LoopbackCluster;
@@ -47,7 +46,7 @@ class ReloadTest {
             for (int n = 1; n <= 3; n++) {
                 cluster.start(n, Map.of());
             }
-            DevAuthority next = DevAuthority.at(directory.resolve("next"));
+            TestAuthority next = TestAuthority.at(directory.resolve("next"));
             String newCa = Files.readString(directory.resolve("next/ca.crt"));
             String bothCas = Files.readString(own.resolve("ca.crt")) + newCa;
             try (Walnut walnut = cluster.client(own).build()) {

@@ -9,10 +9,9 @@ import io.grpc.TlsChannelCredentials;
 import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
 import io.walnut.node.Node;
-import io.walnut.node.certs.DevAuthority;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.pem.Pem;
 import java.io.IOException;
@@ -43,7 +42,7 @@ public final class SecureCluster implements AutoCloseable {
     static final List<String> HOSTS = List.of("127.0.0.1");
 
     final Path directory;
-    final DevAuthority authority;
+    final TestAuthority authority;
     private final int members;
     private final List<Integer> ports;
     private final Deque<AutoCloseable> opened = new ConcurrentLinkedDeque<>();
@@ -51,7 +50,7 @@ public final class SecureCluster implements AutoCloseable {
     public SecureCluster(Path directory, int members, String access) throws IOException {
         this.directory = directory;
         this.members = members;
-        this.authority = DevAuthority.at(directory.resolve("ca"));
+        this.authority = TestAuthority.at(directory.resolve("ca"));
         this.ports = FreePorts.onLoopback(3 * members);
         for (int n = 1; n <= members; n++) {
             authority.issue(tls(n), "peer:n" + n, HOSTS);

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
+import java.security.cert.CertificateEncodingException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Base64;
@@ -21,8 +22,10 @@ import org.bouncycastle.asn1.x509.GeneralNames;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateConverter;
 import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+import org.bouncycastle.util.IPAddress;
+import org.jspecify.annotations.Nullable;
 
-/** Certificates that the development CA does not issue: with intermediate CAs, other kinds of keys, or a CA that expires. */
+/** A certificate with its keys. Tests can make chains with intermediate CAs, other kinds of keys, or a CA that expires. */
 record TestCertificate(String name, KeyPair keys, X509Certificate certificate) {
     static final Instant FAR_FUTURE = Instant.parse("2200-01-01T00:00:00Z");
 
@@ -51,22 +54,41 @@ record TestCertificate(String name, KeyPair keys, X509Certificate certificate) {
         return sign(name, keys, subject, subjectKeys, FAR_FUTURE);
     }
 
+    TestCertificate issue(String subject, List<String> hosts, Instant from, Instant until) throws Exception {
+        return sign(name, keys, subject, keys("EC", 256), hosts, from, until);
+    }
+
     private static TestCertificate sign(String issuer, KeyPair issuerKeys, String name, KeyPair keys, Instant until)
             throws Exception {
+        return sign(
+                issuer, issuerKeys, name, keys, name.contains(":") ? List.of("127.0.0.1") : null, Instant.EPOCH, until);
+    }
+
+    /** @param hosts null for a CA */
+    private static TestCertificate sign(
+            String issuer,
+            KeyPair issuerKeys,
+            String name,
+            KeyPair keys,
+            @Nullable List<String> hosts,
+            Instant from,
+            Instant until)
+            throws Exception {
         var draft = new JcaX509v3CertificateBuilder(
-                new X500Name("CN=" + issuer),
+                commonName(issuer),
                 BigInteger.valueOf(SERIALS.incrementAndGet()),
-                Date.from(Instant.EPOCH),
+                Date.from(from),
                 Date.from(until),
-                new X500Name("CN=" + name),
+                commonName(name),
                 keys.getPublic());
-        if (name.contains(":")) {
-            draft.addExtension(
-                    Extension.subjectAlternativeName,
-                    false,
-                    new GeneralNames(new GeneralName(GeneralName.iPAddress, "127.0.0.1")));
-        } else {
+        if (hosts == null) {
             draft.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));
+        } else if (!hosts.isEmpty()) {
+            GeneralName[] names = hosts.stream()
+                    .map(host -> new GeneralName(
+                            IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host))
+                    .toArray(GeneralName[]::new);
+            draft.addExtension(Extension.subjectAlternativeName, false, new GeneralNames(names));
         }
         String algorithm = switch (issuerKeys.getPublic().getAlgorithm()) {
             case "EC" -> "SHA256withECDSA";
@@ -81,21 +103,31 @@ record TestCertificate(String name, KeyPair keys, X509Certificate certificate) {
                                 draft.build(new JcaContentSignerBuilder(algorithm).build(issuerKeys.getPrivate()))));
     }
 
+    private static X500Name commonName(String name) {
+        return new X500Name("CN=" + name);
+    }
+
+    void writeKey(Path file) throws IOException {
+        replace(file, pem("PRIVATE KEY", keys.getPrivate().getEncoded()));
+    }
+
     /** Writes this key, a certificate file and a CA file into a directory, and returns the directory. */
     Path install(Path directory, List<TestCertificate> chain, TestCertificate... trusted) throws Exception {
         Files.createDirectories(directory);
-        replace(
-                directory.resolve("tls.key"),
-                pem("PRIVATE KEY", keys.getPrivate().getEncoded()));
+        writeKey(directory.resolve("tls.key"));
         write(directory.resolve("tls.crt"), chain);
         write(directory.resolve("ca.crt"), List.of(trusted));
         return directory;
     }
 
-    static void write(Path file, List<TestCertificate> certificates) throws Exception {
+    static void write(Path file, List<TestCertificate> certificates) throws IOException {
         StringBuilder text = new StringBuilder();
         for (TestCertificate each : certificates) {
-            text.append(pem("CERTIFICATE", each.certificate.getEncoded()));
+            try {
+                text.append(pem("CERTIFICATE", each.certificate.getEncoded()));
+            } catch (CertificateEncodingException e) {
+                throw new IOException(e);
+            }
         }
         replace(file, text.toString());
     }

@@ -7,7 +7,6 @@ import com.google.protobuf.StringValue;
 import io.grpc.ManagedChannel;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.certs.DevAuthority;
 import io.walnut.pem.Pem;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
@@ -76,9 +75,9 @@ class TlsMatrixTest {
             case "early" ->
                 cluster.authority.issue(
                         directory, who, SecureCluster.HOSTS, now.plusSeconds(3600), now.plusSeconds(7200));
-            case "other CA" -> DevAuthority.at(directory).issue(directory, who, SecureCluster.HOSTS);
+            case "other CA" -> TestAuthority.at(directory).issue(directory, who, SecureCluster.HOSTS);
             case "self-signed" -> {
-                DevAuthority.at(directory);
+                TestAuthority.at(directory);
                 Files.copy(directory.resolve("ca.crt"), directory.resolve("tls.crt"));
                 Files.copy(directory.resolve("ca.key"), directory.resolve("tls.key"));
                 yield directory;
@@ -87,7 +86,7 @@ class TlsMatrixTest {
                 Path client = cluster.issue("client:orders");
                 Files.copy(client.resolve("tls.crt"), directory.resolve("ca.crt"));
                 Files.copy(client.resolve("tls.key"), directory.resolve("ca.key"));
-                DevAuthority.at(directory).issue(directory, who, SecureCluster.HOSTS);
+                TestAuthority.at(directory).issue(directory, who, SecureCluster.HOSTS);
                 Files.writeString(
                         directory.resolve("tls.crt"),
                         Files.readString(client.resolve("tls.crt")),

@@ -1,6 +1,6 @@
 package io.walnut.peers;
 
-import io.walnut.wal.bench.Subject;
+import io.walnut.cli.wal.bench.Subject;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package io.walnut.chaos.fault.disk;
 
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.DataFiles;
-import io.walnut.cli.storage.ClusterHash;
-import io.walnut.cli.storage.ClusterStorage;
+import io.walnut.cli.cluster.ClusterHash;
+import io.walnut.cli.cluster.ClusterStorage;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.walnut.node.grpc.admin;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.RequestException;
-import io.walnut.node.logging.LogLevels;
+import io.walnut.node.support.LogControl;
 import io.walnut.node.support.NodeReport;
 import io.walnut.protocol.admin.v1.LogLevelInfo;
 import io.walnut.protocol.admin.v1.LogLevelList;
@@ -17,12 +17,14 @@ import io.walnut.protocol.admin.v1.SupportServiceGrpc;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
 
 /** Describes this node for a support bundle, and changes its log levels. */
 final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
     private final NodeReport report;
     private final GrpcErrors errors;
-    private final LogLevels levels = LogLevels.ofThisProcess();
+    private final Optional<LogControl> logging = LogControl.ofThisProcess();
 
     SupportService(NodeReport report, GrpcErrors errors) {
         this.report = report;
@@ -46,7 +48,9 @@ final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
     public void setLogLevel(SetLogLevelRequest request, StreamObserver<LogLevelList> client) {
         AdminServices.answer(errors, client, () -> {
             try {
-                levels.set(request.getLogger(), request.getLevel(), Duration.ofMillis(request.getDurationMs()));
+                logging.orElseThrow(() -> new IllegalArgumentException(
+                                "this node is embedded in a service; change the level in its logging configuration"))
+                        .setLevel(request.getLogger(), request.getLevel(), Duration.ofMillis(request.getDurationMs()));
             } catch (IllegalArgumentException e) {
                 throw RequestException.invalid(String.valueOf(e.getMessage()));
             }
@@ -66,7 +70,7 @@ final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
 
     private LogLevelList list() {
         LogLevelList.Builder list = LogLevelList.newBuilder();
-        for (LogLevels.State state : levels.list()) {
+        for (LogControl.State state : logging.map(LogControl::levels).orElse(List.of())) {
             list.addLevels(LogLevelInfo.newBuilder()
                     .setLogger(state.logger())
                     .setLevel(state.level())

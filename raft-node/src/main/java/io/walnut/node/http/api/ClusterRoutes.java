@@ -4,12 +4,12 @@ import static io.walnut.node.http.api.ApiException.quoted;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.walnut.cli.explain.Answer;
-import io.walnut.cli.explain.ClusterView;
-import io.walnut.cli.explain.Plans;
-import io.walnut.cli.explain.Questions;
 import io.walnut.client.ClusterStatus;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.explain.Answer;
+import io.walnut.node.explain.ClusterView;
+import io.walnut.node.explain.Plans;
+import io.walnut.node.explain.Questions;
 import io.walnut.node.http.api.Route.Call;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.SegmentMap;

@@ -1,8 +1,8 @@
 package io.walnut.node.http.api;
 
-import io.walnut.cli.explain.ClusterView;
 import io.walnut.client.ClusterStatus;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.explain.ClusterView;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.Member;

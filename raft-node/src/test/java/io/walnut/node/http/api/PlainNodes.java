@@ -3,7 +3,7 @@ package io.walnut.node.http.api;
 import io.walnut.client.Walnut;
 import io.walnut.node.Node;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.local.FreePorts;
+import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.io.UncheckedIOException;

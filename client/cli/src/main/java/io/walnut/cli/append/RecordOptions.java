@@ -1,0 +1,188 @@
+package io.walnut.cli.append;
+
+import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.HeaderConverter;
+import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.options.WhenConverter;
+import io.walnut.cli.output.BadInputException;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.Appended;
+import io.walnut.client.Appender;
+import io.walnut.client.Header;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Spec.Target;
+
+/** What {@code append} adds to the lines, and what must hold for them. */
+final class RecordOptions {
+    /** No cluster accepts a larger batch. */
+    private static final int MOST_BYTES = 16 << 20;
+
+    @Spec(Target.MIXEE)
+    CommandSpec spec;
+
+    @Option(names = "--key", paramLabel = "KEY", description = "Key of each record.")
+    Optional<String> key = Optional.empty();
+
+    @Option(
+            names = "--key-separator",
+            paramLabel = "TEXT",
+            description =
+                    "Take the key from each line, up to the first occurrence of this text; the rest is the value.")
+    @Nullable
+    String separator;
+
+    @Option(names = "--delete", description = "Take each line as a key, and append a record that deletes it.")
+    boolean delete;
+
+    @Option(
+            names = "--time",
+            paramLabel = "TIME",
+            converter = WhenConverter.class,
+            description = "Event time of each record, such as 2026-01-31T09:30:00Z.")
+    @Nullable
+    Instant time;
+
+    @Option(
+            names = "--ttl",
+            paramLabel = "TIME",
+            converter = ClientOptions.TimeConverter.class,
+            description = "Time to live of each record, such as 12h. The log must be compacted by key.")
+    @Nullable
+    Duration timeToLive;
+
+    @Option(
+            names = "--header",
+            paramLabel = "NAME=VALUE",
+            converter = HeaderConverter.class,
+            description = "Header of each record. Can be repeated.")
+    List<Header> headers = new ArrayList<>();
+
+    @Option(
+            names = "--expect",
+            paramLabel = "OFFSET",
+            description = "Append only if the log ends at this offset, and all lines as one atomic batch.")
+    @Nullable
+    Long expect;
+
+    @Option(
+            names = "--writer-epoch",
+            paramLabel = "EPOCH",
+            description = "Append only if no writer with a higher epoch has, and all lines as one atomic batch.")
+    @Nullable
+    Long writerEpoch;
+
+    private long lines;
+
+    void check(boolean resumes) {
+        if ((key.isPresent() ? 1 : 0) + (separator != null ? 1 : 0) + (delete ? 1 : 0) > 1) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--key, --key-separator and --delete each say where the key comes from; give only one. To delete a key: echo KEY | walnut append LOG --delete");
+        }
+        if (separator != null && separator.isEmpty()) {
+            throw new ParameterException(spec.commandLine(), "--key-separator is empty; expected a text such as =");
+        }
+        if (resumes && isConditional()) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--expect and --writer-epoch append one atomic batch, so there is nothing to resume; leave out --resume");
+        }
+        UsageErrors.require(spec, "--expect", expect == null ? 0 : expect, 0);
+        UsageErrors.require(spec, "--writer-epoch", writerEpoch == null ? 1 : writerEpoch, 1);
+    }
+
+    boolean isConditional() {
+        return expect != null || writerEpoch != null;
+    }
+
+    /** Adds a line to an appender. */
+    void add(Appender appender, byte[] source, int start, int length) throws IOException {
+        if (key.isEmpty() && headers.isEmpty() && separator == null && !delete && time == null && timeToLive == null) {
+            appender.add(source, start, length);
+        } else {
+            appender.add(record(source, start, length));
+        }
+    }
+
+    private Record record(byte[] source, int start, int length) throws IOException {
+        Record record =
+                keyed(Arrays.copyOfRange(source, start, start + length)).withHeaders(headers.toArray(Header[]::new));
+        record = time == null ? record : record.withTime(time);
+        return timeToLive == null ? record : record.withTimeToLive(timeToLive);
+    }
+
+    private Record keyed(byte[] line) throws IOException {
+        if (delete) {
+            return Record.delete(
+                    key(line, line.length > 0 && line[line.length - 1] == '\r' ? line.length - 1 : line.length));
+        }
+        if (separator == null) {
+            return key.map(text -> Record.of(text.getBytes(StandardCharsets.UTF_8), line))
+                    .orElseGet(() -> Record.of(line));
+        }
+        byte[] mark = separator.getBytes(StandardCharsets.UTF_8);
+        for (int at = 0; at + mark.length <= line.length; at++) {
+            if (Arrays.equals(line, at, at + mark.length, mark, 0, mark.length)) {
+                return Record.of(key(line, at), Arrays.copyOfRange(line, at + mark.length, line.length));
+            }
+        }
+        throw new BadInputException(
+                "line " + lines + " has no '" + separator + "'; expected KEY" + separator + "VALUE");
+    }
+
+    /** A key must match those of other records, so what an editor adds to a file is not a part of it. */
+    private static byte[] key(byte[] line, int end) throws IOException {
+        String begin = new String(line, 0, Math.min(3, end), StandardCharsets.ISO_8859_1);
+        if (begin.startsWith("\u00ff\u00fe") || begin.startsWith("\u00fe\u00ff")) {
+            throw new BadInputException("the input is UTF-16; expected keys in UTF-8: save it again in that encoding");
+        }
+        return Arrays.copyOfRange(line, begin.equals("\u00ef\u00bb\u00bf") ? 3 : 0, end);
+    }
+
+    /** Counts a line, and returns whether it is left out: a blank one, where lines have keys. */
+    boolean skips(byte[] source, int start, int length) {
+        lines++;
+        return (delete || separator != null) && (length == 0 || (length == 1 && source[start] == '\r'));
+    }
+
+    /** Appends all lines as one batch, and returns the size of the input. */
+    long appendAtOnce(Walnut walnut, String log, InputStream in, Consumer<Appended> acknowledged) throws IOException {
+        AppendCondition condition =
+                new AppendCondition(expect == null ? -1 : expect, writerEpoch == null ? 0 : writerEpoch);
+        List<Record> batch = new ArrayList<>();
+        long[] taken = {0};
+        long bytes = new Lines(in).forEach((source, start, length) -> {
+            taken[0] += length + 2; // at least what its encoding adds
+
+            if (taken[0] > MOST_BYTES) {
+                throw new ParameterException(
+                        spec.commandLine(),
+                        "the input has more than " + MOST_BYTES
+                                + " bytes, which do not fit into one batch of any limits.batch-size; append without --expect and --writer-epoch");
+            }
+            if (!skips(source, start, length)) {
+                batch.add(record(source, start, length));
+            }
+        });
+        if (!batch.isEmpty()) {
+            acknowledged.accept(walnut.append(log, condition, batch.toArray(Record[]::new)));
+        }
+        return bytes;
+    }
+}

@@ -1,0 +1,233 @@
+package io.walnut.cli.backup;
+
+import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.OutputOption;
+import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.Walnut;
+import io.walnut.text.Printable;
+import io.walnut.wal.WalCorruptException;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParentCommand;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut backup ...}. */
+@Command(
+        name = "backup",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Create, list, verify and prune backups, in a directory or in S3.",
+        subcommands = {
+            BackupCommand.Create.class,
+            BackupCommand.Ls.class,
+            BackupCommand.Verify.class,
+            BackupCommand.Prune.class
+        })
+public final class BackupCommand implements Runnable {
+    static final String LOCATION =
+            "A directory, or s3://BUCKET/PREFIX. S3 needs the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,"
+                    + " and AWS_REGION or AWS_ENDPOINT_URL. AWS_CA_BUNDLE names the CA of a private store.";
+
+    private final Terminal terminal;
+
+    @Spec
+    CommandSpec spec;
+
+    public BackupCommand(Terminal terminal) {
+        this.terminal = terminal;
+    }
+
+    @Override
+    public void run() {
+        throw UsageErrors.commandMissing(spec);
+    }
+
+    abstract static class OnArchive implements Callable<Integer> {
+        @Parameters(index = "0", paramLabel = "LOCATION", description = LOCATION)
+        String location;
+
+        @ParentCommand
+        BackupCommand parent;
+
+        @Spec
+        CommandSpec spec;
+
+        abstract int run(Archive archive, Terminal terminal) throws IOException, InterruptedException;
+
+        @Override
+        public Integer call() throws IOException, InterruptedException {
+            return GracefulStop.run(spec.commandLine().getErr(), this::openAndRun);
+        }
+
+        private int openAndRun() throws IOException, InterruptedException {
+            try (Archive archive = Archive.open(location, spec)) {
+                return run(archive, parent.terminal);
+            } catch (DamagedBackupException | WalCorruptException e) {
+                spec.commandLine()
+                        .getErr()
+                        .println(Printable.of("walnut: " + e.getMessage()
+                                + "; no backup was added or removed. See docs/operate/backup.md, \"Damage\""));
+                return ExitCode.DAMAGED;
+            }
+        }
+    }
+
+    @Command(
+            name = "create",
+            mixinStandardHelpOptions = true,
+            description = "Back up everything that a running cluster has acknowledged. Copies only new segments.")
+    static final class Create extends OnArchive {
+        @Mixin
+        ClientOptions client;
+
+        @Mixin
+        Sources sources;
+
+        @Option(names = "--full", description = "Copy and store every segment again.")
+        boolean full;
+
+        @Option(
+                names = "--allow-stale",
+                description = "Back up what the node has applied, even if the cluster has no leader.")
+        boolean allowStale;
+
+        @Override
+        int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
+            try (Walnut walnut = client.connect(terminal);
+                    BackupRun run = new BackupRun(archive, full)) {
+                Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, run::store);
+                Map<String, @Nullable Object> row =
+                        row(BackupId.parse(backup.id()).orElseThrow(), backup);
+                row.put("copied_bytes", run.copiedBytes());
+                client.output().print(terminal, row);
+                return ExitCode.OK;
+            }
+        }
+    }
+
+    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List the backups, oldest first.")
+    static final class Ls extends OnArchive {
+        @Mixin
+        OutputOption form;
+
+        @Override
+        int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
+            archive.location().requireExists();
+            List<Map<String, @Nullable Object>> rows = new ArrayList<>();
+            int code = ExitCode.OK;
+            for (BackupId id : archive.ids()) {
+                try {
+                    rows.add(row(id, archive.read(id)));
+                } catch (DamagedBackupException e) {
+                    spec.commandLine().getErr().println(Printable.of("walnut: " + e.getMessage()));
+                    code = ExitCode.DAMAGED;
+                }
+            }
+            form.output().print(terminal, List.of("id", "time", "index", "cluster", "node", "bytes"), rows);
+            return code;
+        }
+    }
+
+    @Command(
+            name = "verify",
+            mixinStandardHelpOptions = true,
+            description = "Read backups and check every byte. Exits with 7 if one is damaged.")
+    static final class Verify extends OnArchive {
+        @Mixin
+        OutputOption form;
+
+        @Option(names = "--backup", paramLabel = "ID", description = "Check only this backup.")
+        @Nullable
+        String backup;
+
+        @Override
+        int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
+            List<Map<String, @Nullable Object>> rows = new ArrayList<>();
+            Set<String> good = ConcurrentHashMap.newKeySet();
+            int code = ExitCode.OK;
+            for (BackupId id : archive.find(backup)) {
+                Optional<String> problem = archive.verify(id, good);
+                Map<String, @Nullable Object> row = new LinkedHashMap<>();
+                row.put("id", id.toString());
+                row.put("state", problem.isEmpty() ? "ok" : "damaged");
+                row.put("error", problem.orElse(null));
+                rows.add(row);
+                code = problem.isEmpty() ? code : ExitCode.DAMAGED;
+            }
+            form.output().print(terminal, List.of("id", "state", "error"), rows);
+            return code;
+        }
+    }
+
+    @Command(
+            name = "prune",
+            mixinStandardHelpOptions = true,
+            description = "Remove old backups, and the data that only they need.")
+    static final class Prune extends OnArchive {
+        @Mixin
+        OutputOption form;
+
+        @Option(
+                names = "--keep",
+                paramLabel = "COUNT",
+                required = true,
+                description = "Keep this many of the newest backups, at least 1.")
+        int keep;
+
+        @Option(
+                names = "--keep-within",
+                paramLabel = "TIME",
+                converter = ClientOptions.TimeConverter.class,
+                description = "Also keep all that are younger than this, such as 30d.")
+        @Nullable
+        Duration within;
+
+        @Option(names = "--dry-run", description = "Only show what would be removed.")
+        boolean dryRun;
+
+        @Override
+        int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
+            UsageErrors.require(spec, "--keep", keep, 1);
+            archive.location().requireExists();
+            Archive.Pruned pruned = archive.prune(
+                    keep,
+                    within == null ? Instant.MAX : archive.clock().instant().minus(within),
+                    dryRun);
+            Map<String, @Nullable Object> row = new LinkedHashMap<>();
+            row.put("dry_run", dryRun);
+            row.put("removed", pruned.removed().stream().map(BackupId::toString).toList());
+            row.put("removed_blocks", pruned.blocks());
+            row.put("kept", pruned.kept());
+            form.output().print(terminal, row);
+            return ExitCode.OK;
+        }
+    }
+
+    private static Map<String, @Nullable Object> row(BackupId id, Backup backup) {
+        Map<String, @Nullable Object> row = new LinkedHashMap<>();
+        row.put("id", backup.id());
+        row.put("time", id.time().toString());
+        row.put("index", id.index());
+        row.put("cluster", backup.cluster());
+        row.put("node", backup.node());
+        row.put("bytes", backup.bytes());
+        return row;
+    }
+}

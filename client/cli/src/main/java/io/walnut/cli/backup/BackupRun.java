@@ -1,0 +1,173 @@
+package io.walnut.cli.backup;
+
+import io.walnut.node.grpc.admin.RemoteSnapshot;
+import io.walnut.node.raft.members.HistoryId;
+import io.walnut.node.raft.snapshot.Parallel;
+import io.walnut.node.raft.snapshot.SnapshotFile;
+import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.WalCorruptException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** Makes one backup. A file that no recent backup has is copied to a temporary directory, verified there, and then stored. */
+final class BackupRun implements AutoCloseable {
+    /** How many backups are searched for known files. */
+    private static final int RECENT = 8;
+
+    private final Archive archive;
+    private final ArchiveLock lock;
+    private final Map<String, Backup.Stored> byStamp = new HashMap<>();
+    private final Set<String> blocks = ConcurrentHashMap.newKeySet();
+    private final AtomicLong copiedBytes = new AtomicLong();
+    private @Nullable Backup last;
+    private long lastIndex = -1;
+
+    /** @param full whether to copy and store everything again, which replaces damaged blocks */
+    BackupRun(Archive archive, boolean full) throws IOException {
+        this.archive = archive;
+        this.lock = new ArchiveLock(archive.location(), ArchiveLock.CREATE, archive.clock());
+        try {
+            if (!full) {
+                blocks.addAll(archive.location().list(Archive.BLOCKS));
+            }
+            List<BackupId> ids = archive.ids();
+            for (BackupId id : ids.subList(Math.max(0, ids.size() - RECENT), ids.size())) {
+                learn(id);
+            }
+        } catch (IOException | RuntimeException e) {
+            lock.close();
+            throw e;
+        }
+    }
+
+    private void learn(BackupId id) throws IOException {
+        lastIndex = id.index();
+        try {
+            last = archive.read(id);
+            last.files().stream()
+                    .filter(stored -> blocks.containsAll(stored.blocks()))
+                    .forEach(stored -> byStamp.put(stored.file().stamp(), stored));
+        } catch (DamagedBackupException e) {
+            // All the more reason for a new backup. 'ls' and 'verify' report this one.
+        }
+    }
+
+    /** Returns the node of the last backup, or an empty string. Another node has other files, which must all be copied. */
+    String lastNode() {
+        return last == null ? "" : last.node();
+    }
+
+    long copiedBytes() {
+        return copiedBytes.get();
+    }
+
+    /**
+     * Stores the snapshot. After a failure, this can be called with that of another node.
+     *
+     * @throws WalCorruptException if the node's files are damaged
+     */
+    Backup store(RemoteSnapshot snapshot) throws IOException, InterruptedException {
+        List<SnapshotFile> files = snapshot.files();
+        Path scratch = Files.createTempDirectory("walnut-backup-");
+        try {
+            List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch)));
+            SnapshotImage image =
+                    SnapshotImage.readHeader(archive.fetch(stored, scratch).getFirst());
+            String history = HistoryId.in(image.configuration());
+            requireSameHistory(snapshot, history);
+            stored.addAll(Parallel.map(
+                    IntStream.range(1, files.size()).boxed().toList(),
+                    number -> store(snapshot, number, files.get(number), scratch)));
+            Set<String> needed = Set.copyOf(image.segments());
+            image.requireCoveredBy(stored.stream()
+                    .filter(one -> needed.contains(one.file().name()))
+                    .map(one -> new LsnRange(one.fromLsn(), one.toLsn()))
+                    .toList());
+            if (!files.stream()
+                    .map(SnapshotFile::name)
+                    .collect(Collectors.toSet())
+                    .containsAll(image.indexFiles())) {
+                throw new WalCorruptException("the snapshot at index " + image.index() + " lacks an index file");
+            }
+            Backup backup = new Backup(
+                    new BackupId(snapshot.time(), snapshot.index()).toString(),
+                    snapshot.cluster(),
+                    history,
+                    snapshot.node(),
+                    snapshot.completeMs(),
+                    stored);
+            lock.keep();
+            archive.location().put(Archive.BACKUPS, backup.id(), backup.encode());
+            return backup;
+        } catch (WalCorruptException e) {
+            snapshot.markDamaged();
+            throw e;
+        } catch (DamagedBackupException e) {
+            throw new IOException(e.getMessage() + "; run the command again with --full", e);
+        } finally {
+            DurableFiles.deleteTree(scratch);
+        }
+    }
+
+    private void requireSameHistory(RemoteSnapshot snapshot, String history) throws IOException {
+        if (last != null && !last.cluster().equals(snapshot.cluster())) {
+            throw new IOException(archive.location() + " has backups of cluster " + last.cluster() + ", not of "
+                    + snapshot.cluster() + "; give each cluster a location of its own");
+        }
+        if (last != null && !last.precedes(history)) {
+            throw new IOException(archive.location() + " has backups of another cluster with the id " + last.cluster()
+                    + "; give each cluster a location of its own");
+        }
+        if (snapshot.index() < lastIndex) {
+            throw new IOException("node " + snapshot.node() + " is at index " + snapshot.index() + ", but "
+                    + archive.location() + " has a backup at " + lastIndex
+                    + "; if the cluster was created anew, choose another location");
+        }
+    }
+
+    private Backup.Stored store(RemoteSnapshot snapshot, int number, SnapshotFile file, Path scratch)
+            throws IOException, InterruptedException {
+        Backup.Stored known = byStamp.get(file.stamp());
+        if (known != null) {
+            return new Backup.Stored(file, known.fromLsn(), known.toLsn(), known.blocks());
+        }
+        Path copy = scratch.resolve(file.name());
+        snapshot.download(number, copy);
+        copiedBytes.addAndGet(file.bytes());
+        LsnRange range = file.verify(copy);
+        List<String> hashes = new ArrayList<>();
+        try (InputStream in = Files.newInputStream(copy)) {
+            for (long at = 0; at < file.bytes(); at += Archive.BLOCK_BYTES) {
+                byte[] block = in.readNBytes(Archive.BLOCK_BYTES);
+                String hash = Archive.hash(block);
+                lock.keep();
+                if (!blocks.contains(hash)) {
+                    archive.location().put(Archive.BLOCKS, hash, block);
+                    blocks.add(hash);
+                }
+                hashes.add(hash);
+            }
+        }
+        Files.delete(copy);
+        return new Backup.Stored(file, range.from(), range.to(), hashes);
+    }
+
+    @Override
+    public void close() throws IOException {
+        lock.close();
+    }
+}

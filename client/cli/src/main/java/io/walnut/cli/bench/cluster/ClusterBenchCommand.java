@@ -1,0 +1,214 @@
+package io.walnut.cli.bench.cluster;
+
+import io.walnut.cli.bench.cluster.ClusterPlan.Row;
+import io.walnut.cli.bench.report.Machine;
+import io.walnut.cli.bench.report.Plot;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.ThrowawayCluster;
+import io.walnut.cli.options.OutputOption;
+import io.walnut.cli.options.UnitOptions;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.wal.bench.Fio;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut bench cluster}: starts three nodes, measures them and deletes them. */
+@Command(
+        name = "cluster",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Start three nodes on this machine and measure latency, throughput, reads, failover and idle CPU. If fio is"
+                    + " installed, it measures the disk first.",
+            "Takes about three minutes. The nodes and their files are removed afterwards, also after Ctrl-C."
+        })
+public final class ClusterBenchCommand implements Callable<Integer> {
+    private static final int MAX_SECONDS = 86_400;
+    private static final int MAX_FIO_SECONDS = 3;
+
+    @Option(
+            names = "--rows",
+            paramLabel = "ROW",
+            split = ",",
+            description = "Rows to measure: latency, clients, idle, saturated-1k, saturated-100, half-load, read,"
+                    + " catch-up, failover, or all (default: all but catch-up).")
+    List<String> rows = List.of();
+
+    @Option(
+            names = "--window",
+            paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
+            defaultValue = "4",
+            description = "Length of each of the three windows of a row (default: ${DEFAULT-VALUE}).")
+    double window;
+
+    @Option(
+            names = "--warm-up",
+            paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
+            defaultValue = "30",
+            description = "How long to run a mixed load before the first row (default: ${DEFAULT-VALUE}).")
+    double warmUp;
+
+    @Option(
+            names = "--row-warm-up",
+            paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
+            defaultValue = "2",
+            description = "How long to run each row before measuring (default: ${DEFAULT-VALUE}).")
+    double rowWarmUp;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            defaultValue = ".",
+            description =
+                    "Directory on the disk to measure. A default run needs 13 GB (default: the current directory).")
+    Path directory = Path.of(".");
+
+    @Option(
+            names = "--heap",
+            paramLabel = "SIZE",
+            converter = UnitOptions.HeapSize.class,
+            defaultValue = "1g",
+            description = "Heap of each node (default: ${DEFAULT-VALUE}).")
+    String heap = "1g";
+
+    @Option(names = "--tls", description = "Use mutual TLS between the nodes and for the clients.")
+    boolean tls;
+
+    @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
+    @Nullable
+    Path json;
+
+    @Option(names = "--html", paramLabel = "FILE", description = "Also write a self-contained page with plots.")
+    @Nullable
+    Path html;
+
+    @Mixin
+    OutputOption format;
+
+    @Spec
+    CommandSpec spec;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        ClusterPlan plan = plan();
+        checkFiles(plan);
+        CommandLine command = spec.commandLine();
+        Machine machine = Machine.of(directory);
+        ClusterReport report = new ClusterReport(machine, plan, format.output(), command.getOut(), command.getErr());
+        if (machine.fileSystem().equals("tmpfs")) {
+            report.note(directory + " is in memory, where a sync costs nothing; name a disk with --dir");
+        }
+        int code = ExitCode.OK;
+        try (ThrowawayCluster throwaway = new ThrowawayCluster(create(), false)) {
+            try {
+                measure(throwaway, plan, report);
+                throwaway.done();
+            } catch (IOException | WalnutException e) {
+                if (throwaway.interrupted()) {
+                    return ExitCode.FAILURE; // the signal decides the exit code
+                }
+                report.note("the run ended early: " + e.getMessage());
+                report.note("the output of the nodes is kept in "
+                        + throwaway.cluster().directory());
+                code = ExitCode.FAILURE;
+            }
+        }
+        report.end();
+        if (json != null) {
+            Files.writeString(json, report.json() + "\n");
+        }
+        if (html != null) {
+            Files.writeString(html, report.html());
+        }
+        return code;
+    }
+
+    private static void measure(ThrowawayCluster throwaway, ClusterPlan plan, ClusterReport report)
+            throws IOException, InterruptedException {
+        LocalCluster cluster = throwaway.cluster();
+        Duration fioTime =
+                Duration.ofSeconds(Math.min(MAX_FIO_SECONDS, plan.window().toSeconds()));
+        throwaway.guard(() -> report.begin(Fio.probe(cluster.directory(), fioTime, report::note)));
+        throwaway.guard(cluster::start);
+        cluster.awaitReady(LocalCluster.START_TIMEOUT);
+        try (Walnut walnut = cluster.client().build()) {
+            new ClusterBench(throwaway, walnut, plan, report).run();
+        }
+    }
+
+    private LocalCluster create() throws IOException {
+        var settings = LocalCluster.Settings.ofNodes(ClusterPlan.NODES).heap(heap);
+        return BenchFiles.createCluster(directory, own -> tls ? settings.tls(own) : settings);
+    }
+
+    private ClusterPlan plan() {
+        if (!heap.matches("[1-9]\\d{0,11}[kKmMgG]?")) {
+            throw wrong("--heap is " + heap + "; expected a size such as 512m or 1g");
+        }
+        List<Row> chosen = rows.isEmpty()
+                ? List.copyOf(EnumSet.complementOf(EnumSet.of(Row.CATCH_UP)))
+                : rows.stream().flatMap(name -> rowsNamed(name).stream()).toList();
+        return new ClusterPlan(
+                chosen,
+                time("--warm-up", warmUp, 0),
+                time("--row-warm-up", rowWarmUp, 0),
+                time("--window", window, 0.1),
+                heap,
+                tls);
+    }
+
+    private List<Row> rowsNamed(String name) {
+        List<Row> named = Arrays.stream(Row.values())
+                .filter(row -> name.equals("all") || name.equals(row.id()))
+                .toList();
+        if (named.isEmpty()) {
+            throw wrong("--rows has '" + name + "'; expected all, or some of "
+                    + Arrays.stream(Row.values()).map(Row::id).collect(Collectors.joining(",")));
+        }
+        return named;
+    }
+
+    private Duration time(String option, double seconds, double min) {
+        if (Double.isNaN(seconds) || seconds < min || seconds > MAX_SECONDS) {
+            throw wrong(
+                    option + " is " + seconds + "; expected " + Figure.text(min) + " to " + MAX_SECONDS + " seconds");
+        }
+        return Duration.ofMillis(Math.round(seconds * 1e3));
+    }
+
+    private void checkFiles(ClusterPlan plan) throws IOException {
+        CommandLine command = spec.commandLine();
+        BenchFiles.requireDirectory(command, directory);
+        if (json != null) {
+            BenchFiles.requireWritable(command, "--json", json);
+        }
+        if (html != null) {
+            BenchFiles.requireWritable(command, "--html", html);
+            Plot.requireDrawing("--html", command);
+        }
+        BenchFiles.requireRoom(directory, plan.neededBytes(), "a shorter --window");
+    }
+
+    private ParameterException wrong(String message) {
+        return new ParameterException(spec.commandLine(), message);
+    }
+}

@@ -1,0 +1,234 @@
+package io.walnut.cli.bench.cluster;
+
+import io.walnut.cli.bench.report.Machine;
+import io.walnut.cli.bench.report.Plot;
+import io.walnut.cli.local.LocalCluster;
+import io.walnut.cli.local.ThrowawayCluster;
+import io.walnut.cli.options.OutputOption;
+import io.walnut.cli.options.UnitOptions;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.client.WalnutException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut bench soak}: starts one node, fills it, measures it as it grows, and deletes it. */
+@Command(
+        name = "soak",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Start one node on this machine, fill it with appends of one record each, and measure how its heap, restarts,"
+                    + " snapshots and reads depend on the number of records. Then measure the cost of idle tails.",
+            "Can take an hour. The node and its files are removed afterwards, also after Ctrl-C."
+        })
+public final class SoakBenchCommand implements Callable<Integer> {
+    private static final Pattern COUNT = Pattern.compile("([1-9]\\d{0,11})([kM]?)");
+    private static final long MAX_RECORDS = 1_000_000_000_000L;
+    private static final int MAX_LOGS = 1_000_000;
+
+    /** So that the records between a snapshot and a kill are too few to cause another snapshot. */
+    private static final int MAX_RECORD_BYTES = 16 << 10;
+
+    /** They share one connection, for which a node allows 16,384 calls. */
+    private static final int MAX_TAILS = 16_000;
+
+    private static final int MAX_WINDOW_SECONDS = 3_600;
+
+    @Option(
+            names = "--stops",
+            paramLabel = "RECORDS",
+            split = ",",
+            defaultValue = "1M,10M,100M",
+            description =
+                    "Numbers of records at which to measure, in ascending order. The suffix k means thousands, and"
+                            + " M millions (default: ${DEFAULT-VALUE}).")
+    List<String> stops = List.of();
+
+    @Option(
+            names = "--logs",
+            paramLabel = "N",
+            defaultValue = "1",
+            description = "Number of logs that share the records (default: ${DEFAULT-VALUE}).")
+    int logs;
+
+    @Option(
+            names = "--record-size",
+            paramLabel = "SIZE",
+            converter = UnitOptions.Bytes.class,
+            defaultValue = "100",
+            description = "Size of each record's value, up to 16KiB (default: ${DEFAULT-VALUE}).")
+    int recordBytes;
+
+    @Option(
+            names = "--tails",
+            paramLabel = "N",
+            defaultValue = "10000",
+            description = "Number of idle tails, or 0 to leave that measurement out (default: ${DEFAULT-VALUE}).")
+    int tails;
+
+    @Option(
+            names = "--window",
+            paramLabel = "SECONDS",
+            converter = UnitOptions.Seconds.class,
+            defaultValue = "30",
+            description = "How long to measure CPU time with and without the tails (default: ${DEFAULT-VALUE}).")
+    double window;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            defaultValue = ".",
+            description =
+                    "Directory on the disk to measure. A default run needs 21 GB (default: the current directory).")
+    Path directory = Path.of(".");
+
+    @Option(
+            names = "--heap",
+            paramLabel = "SIZE",
+            converter = UnitOptions.HeapSize.class,
+            defaultValue = "512m",
+            description = "Heap of the node (default: ${DEFAULT-VALUE}, as for a server).")
+    String heap = "512m";
+
+    @Option(
+            names = "--offline",
+            description = "Write the records into the log of the stopped node, which then applies them, instead of"
+                    + " sending them. This is many times faster.")
+    boolean offline;
+
+    @Option(names = "--json", paramLabel = "FILE", description = "Also write the results to this JSON file.")
+    @Nullable
+    Path json;
+
+    @Option(
+            names = "--plot",
+            paramLabel = "FILE",
+            description = "Draw each figure over the number of records into this PNG file.")
+    @Nullable
+    Path plotFile;
+
+    @Mixin
+    OutputOption format;
+
+    @Spec
+    CommandSpec spec;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        CommandLine command = spec.commandLine();
+        SoakPlan plan = plan();
+        BenchFiles.requireDirectory(command, directory);
+        if (json != null) {
+            BenchFiles.requireWritable(command, "--json", json);
+        }
+        Plot plot = plotFile == null ? null : Plot.into(plotFile, command);
+        BenchFiles.requireRoom(directory, plan.neededBytes(), "lower --stops");
+        if (!Files.isExecutable(NodeProbe.JCMD)) {
+            throw new IOException(
+                    "this Java has no " + NodeProbe.JCMD + ", which measures the node's heap; set JAVA_HOME to a JDK");
+        }
+        Machine machine = Machine.of(directory);
+        SoakReport report = new SoakReport(machine, plan, format.output(), command.getOut(), command.getErr());
+        if (machine.fileSystem().equals("tmpfs")) {
+            report.note(directory + " is in memory, where a sync costs nothing; name a disk with --dir");
+        }
+        int code = ExitCode.OK;
+        LocalCluster cluster = BenchFiles.createCluster(
+                directory, _ -> LocalCluster.Settings.ofNodes(1).heap(heap));
+        try (ThrowawayCluster throwaway = new ThrowawayCluster(cluster, false)) {
+            try {
+                measure(throwaway, plan, report);
+                throwaway.done();
+            } catch (IOException | WalnutException e) {
+                if (throwaway.interrupted()) {
+                    return ExitCode.FAILURE; // the signal decides the exit code
+                }
+                report.note("the run ended early: " + e.getMessage());
+                report.note("the output of the node is kept in " + cluster.directory());
+                code = ExitCode.FAILURE;
+            }
+        }
+        report.end();
+        if (json != null) {
+            Files.writeString(json, report.json() + "\n");
+        }
+        if (plot != null && !report.curves().isEmpty()) {
+            plot.drawCurves("records", report.curves());
+        }
+        return code;
+    }
+
+    private static void measure(ThrowawayCluster throwaway, SoakPlan plan, SoakReport report)
+            throws IOException, InterruptedException {
+        throwaway.guard(throwaway.cluster()::start);
+        throwaway.cluster().awaitReady(LocalCluster.START_TIMEOUT);
+        try (SoakBench bench = new SoakBench(throwaway, plan, report)) {
+            bench.run();
+        }
+    }
+
+    private SoakPlan plan() {
+        if (!heap.matches("[1-9]\\d{0,11}[kKmMgG]?")) {
+            throw wrong("--heap is " + heap + "; expected a size such as 512m or 1g");
+        }
+        requireRange("--logs", logs, 1, MAX_LOGS);
+        requireRange("--record-size", recordBytes, 1, MAX_RECORD_BYTES);
+        requireRange("--tails", tails, 0, MAX_TAILS);
+        if (Double.isNaN(window) || window < 0.1 || window > MAX_WINDOW_SECONDS) {
+            throw wrong("--window is " + window + "; expected 0.1 to " + MAX_WINDOW_SECONDS + " seconds");
+        }
+        List<Long> counts = new ArrayList<>();
+        for (String stop : stops) {
+            long count = count(stop);
+            if (!counts.isEmpty() && count <= counts.getLast()) {
+                throw wrong("--stops is " + String.join(",", stops) + "; expected ascending numbers");
+            }
+            counts.add(count);
+        }
+        if (counts.isEmpty()) {
+            throw wrong("--stops is empty; expected numbers such as 500k,2M");
+        }
+        return new SoakPlan(
+                counts, logs, recordBytes, tails, Duration.ofMillis(Math.round(window * 1e3)), heap, offline);
+    }
+
+    private long count(String stop) {
+        Matcher parts = COUNT.matcher(stop);
+        if (parts.matches()) {
+            long count = Long.parseLong(parts.group(1))
+                    * switch (parts.group(2)) {
+                        case "k" -> 1_000;
+                        case "M" -> 1_000_000;
+                        default -> 1;
+                    };
+            if (count <= MAX_RECORDS) {
+                return count;
+            }
+        }
+        throw wrong("--stops has '" + stop + "'; expected a number from 1 to 1000000M, such as 5000, 500k or 2M");
+    }
+
+    private void requireRange(String option, int value, int min, int max) {
+        if (value < min || value > max) {
+            throw wrong(option + " is " + value + "; expected " + min + " to " + max);
+        }
+    }
+
+    private ParameterException wrong(String message) {
+        return new ParameterException(spec.commandLine(), message);
+    }
+}

@@ -1,0 +1,112 @@
+package io.walnut.cli.cluster;
+
+import io.walnut.client.Admin;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.protocol.admin.v1.AcceptLossRequest;
+import io.walnut.protocol.admin.v1.DamagedPlace;
+import io.walnut.protocol.admin.v1.StorageReport;
+import io.walnut.protocol.admin.v1.StorageRequest;
+import io.walnut.protocol.admin.v1.StorageServiceGrpc;
+import io.walnut.protocol.v1.ErrorCode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.BiFunction;
+
+/** Has all members work on their files at the same time, and waits for them. */
+public final class ClusterStorage {
+    private static final StorageRequest REQUEST = StorageRequest.getDefaultInstance();
+    private static final long LONGEST_PAUSE_MS = 1_000;
+
+    private final Admin admin;
+    private final Map<String, String> addresses;
+    private final Duration patience;
+
+    /**
+     * Finds the members.
+     *
+     * @param endpoints addresses that are preferred to those that the members advertise
+     * @param patience how long to wait for their work
+     */
+    public ClusterStorage(Walnut walnut, String endpoints, Duration patience) {
+        this.admin = walnut.admin();
+        this.addresses = MemberAddresses.of(walnut, endpoints);
+        this.patience = patience;
+    }
+
+    /** Returns the reports by member id. That of a member that does not answer has only a failure. */
+    public Map<String, StorageReport> reports() {
+        return each((id, address) -> report(address).toBuilder().clearFailure().build());
+    }
+
+    /** Returns reports with the totals of this work alone, as the following methods do. */
+    public Map<String, StorageReport> scrub() throws InterruptedException {
+        return await(each((id, address) -> admin.callAt(address, StorageServiceGrpc.getScrubMethod(), REQUEST)));
+    }
+
+    public Map<String, StorageReport> clean() throws InterruptedException {
+        return await(each((id, address) -> admin.callAt(address, StorageServiceGrpc.getCleanMethod(), REQUEST)));
+    }
+
+    public Map<String, StorageReport> acceptLoss(List<DamagedPlace> places) throws InterruptedException {
+        AcceptLossRequest request =
+                AcceptLossRequest.newBuilder().addAllPlaces(places).build();
+        return await(each((id, address) -> admin.callAt(address, StorageServiceGrpc.getAcceptLossMethod(), request)));
+    }
+
+    private Map<String, StorageReport> await(Map<String, StorageReport> before) throws InterruptedException {
+        long begin = System.nanoTime();
+        Map<String, StorageReport> reports = new TreeMap<>(before);
+        for (long pause = 10;
+                reports.values().stream().anyMatch(StorageReport::getBusy);
+                pause = Math.min(pause * 3 / 2, LONGEST_PAUSE_MS)) {
+            Thread.sleep(pause);
+            boolean late = Duration.ofNanos(System.nanoTime() - begin).compareTo(patience) > 0;
+            reports.putAll(each((id, address) -> {
+                StorageReport last = Objects.requireNonNull(reports.get(id));
+                if (!last.getBusy()) {
+                    return last;
+                }
+                StorageReport now = since(Objects.requireNonNull(before.get(id)), report(address));
+                return late && now.getBusy() ? failed("the node is still at work; use a longer --wait") : now;
+            }));
+        }
+        return reports;
+    }
+
+    private static StorageReport since(StorageReport before, StorageReport now) {
+        return now.getRunId() != before.getRunId()
+                ? failed("the node has restarted; run the command again")
+                : now.toBuilder()
+                        .setScrubbedBytes(now.getScrubbedBytes() - before.getScrubbedBytes())
+                        .setRepairedEntries(now.getRepairedEntries() - before.getRepairedEntries())
+                        .setFreedBytes(now.getFreedBytes() - before.getFreedBytes())
+                        .build();
+    }
+
+    private StorageReport report(String address) {
+        return admin.callAt(address, StorageServiceGrpc.getGetStorageMethod(), REQUEST);
+    }
+
+    private Map<String, StorageReport> each(BiFunction<String, String, StorageReport> call) {
+        Map<String, StorageReport> reports = new TreeMap<>();
+        addresses.forEach((id, address) -> {
+            try {
+                reports.put(id, call.apply(id, address));
+            } catch (WalnutException e) {
+                if (e.code() == ErrorCode.ERROR_CODE_PERMISSION_DENIED) {
+                    throw e;
+                }
+                reports.put(id, failed(String.valueOf(e.getMessage())));
+            }
+        });
+        return reports;
+    }
+
+    private static StorageReport failed(String why) {
+        return StorageReport.newBuilder().setFailure(why).build();
+    }
+}

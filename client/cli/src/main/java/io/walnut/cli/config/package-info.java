@@ -1,0 +1,5 @@
+/** {@code walnut config ...}. */
+@NullMarked
+package io.walnut.cli.config;
+
+import org.jspecify.annotations.NullMarked;

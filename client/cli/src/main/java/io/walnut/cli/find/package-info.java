@@ -1,0 +1,5 @@
+/** {@code walnut find}. */
+@NullMarked
+package io.walnut.cli.find;
+
+import org.jspecify.annotations.NullMarked;

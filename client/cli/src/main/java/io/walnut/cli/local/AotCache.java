@@ -1,0 +1,114 @@
+package io.walnut.cli.local;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Arrays;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The ahead-of-time cache of the JVM (JEP 483, 514, 515). It contains the classes that an earlier run has loaded and linked, and
+ * its profiles of methods, which halves the time that a node takes to start.
+ *
+ * <p>The JVM ignores a cache of another JDK. But before 25.0.4 it does not check the jars, and runs the classes in the cache even
+ * if the jars have been replaced (JDK-8377932). So the checksums of the jars are stored beside the cache, and the cache is used
+ * only while they match. {@code bin/walnut} makes the same check, which is why they are the output of {@code cksum}.
+ */
+final class AotCache {
+    private static final Logger LOG = LoggerFactory.getLogger(AotCache.class);
+
+    /**
+     * A compiler directive for the training, in which the code that loads and generates classes is hot because there is no cache yet.
+     * Every later start would optimize that code in vain.
+     */
+    private static final String NOT_HOT = """
+            {match: ["java/lang/classfile/*.*", "jdk/internal/classfile/*.*", "jdk/internal/constant/*.*",
+                     "java/lang/invoke/MethodType*.*", "java/lang/invoke/InvokerBytecodeGenerator.*",
+                     "java/util/zip/Zip*.*", "java/util/jar/*.*", "jdk/internal/jimage/*.*", "jdk/internal/loader/*.*"],
+             c2: {Exclude: true}}
+            """;
+
+    private AotCache() {}
+
+    /** Returns the path of the cache in a distribution. */
+    static Path of(Path home) {
+        return home.resolve("lib").resolve("walnut.aot");
+    }
+
+    private static Path checksumFile(Path cache) {
+        return cache.resolveSibling("walnut.aot.jars");
+    }
+
+    /** Returns the JVM options to start with the cache of this distribution, or none if it has no cache that fits its jars. */
+    static List<String> optionsToUse() {
+        String home = System.getProperty("walnut.home");
+        return home == null ? List.of() : optionsToUse(of(Path.of(home)));
+    }
+
+    static List<String> optionsToUse(Path cache) {
+        if (!fitsJars(cache)) {
+            return List.of();
+        }
+        return List.of(
+                "-XX:AOTCache=" + cache,
+                // Without warnings about a cache that the JVM cannot use.
+                "-Xlog:aot*=off,cds*=off",
+                // JDK 25 would run the cache's machine code on processors that it was not made for (JDK-8388703).
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:-AOTAdapterCaching");
+    }
+
+    private static boolean fitsJars(Path cache) {
+        Path recorded = checksumFile(cache);
+        try {
+            // A cache that is newer than the checksums was made by a version that does not write them.
+            return Files.getLastModifiedTime(cache).compareTo(Files.getLastModifiedTime(recorded)) <= 0
+                    && Arrays.equals(Files.readAllBytes(recorded), checksumJars(cache));
+        } catch (IOException e) {
+            LOG.debug("not using {}", cache, e);
+            return false;
+        }
+    }
+
+    /** Returns the checksum, size and name of each jar beside the cache. */
+    static byte[] checksumJars(Path cache) throws IOException {
+        Path lib = cache.toAbsolutePath().resolveSibling("");
+        ProcessBuilder builder = new ProcessBuilder("sh", "-c", "exec cksum -- *.jar")
+                .directory(lib.toFile())
+                .redirectError(ProcessBuilder.Redirect.DISCARD);
+        builder.environment().put("LC_ALL", "C"); // for the order of the names
+        Process process = builder.start();
+        try (InputStream output = process.getInputStream()) {
+            byte[] checksums = output.readAllBytes();
+            if (process.onExit().join().exitValue() != 0) {
+                throw new IOException("cannot compute the checksums of the jars in " + lib
+                        + "; check that they are readable and that cksum is on the PATH");
+            }
+            return checksums;
+        }
+    }
+
+    /**
+     * Replaces the cache. If this is interrupted, no cache is used until it is repeated.
+     *
+     * @param checksums the result of {@link #checksumJars} from before the new cache was made
+     */
+    static void install(Path created, Path cache, byte[] checksums) throws IOException {
+        Files.deleteIfExists(checksumFile(cache));
+        Files.move(created, cache, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+        Files.write(checksumFile(cache), checksums);
+    }
+
+    /** Returns the JVM options to write a cache when the JVM ends. Creates a file for them in the same directory. */
+    static List<String> optionsToCreate(Path cache) throws IOException {
+        Path directive = Files.writeString(cache.resolveSibling("compiler-directive.json"), NOT_HOT);
+        return List.of(
+                "-XX:AOTCacheOutput=" + cache,
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:CompilerDirectivesFile=" + directive);
+    }
+}

@@ -1,0 +1,135 @@
+package io.walnut.cli.log;
+
+import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.UnitOptions;
+import io.walnut.cli.options.UsageErrors;
+import io.walnut.client.LogSettings;
+import io.walnut.client.LogSettings.Compression;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.TypeConversionException;
+
+/** The settings of a log, a mixin for commands that create or change one. */
+public final class SettingsOptions {
+    private static final String NONE = "none";
+
+    @Option(
+            names = "--max-age",
+            paramLabel = "TIME",
+            converter = AgeConverter.class,
+            description = "Delete records that are older: 12h, 7d; none for no limit.")
+    @Nullable
+    Duration maxAge;
+
+    @Option(
+            names = "--max-records",
+            paramLabel = "N",
+            converter = CountConverter.class,
+            description = "Delete the oldest records when there are more, counting compacted ones; none for no limit.")
+    @Nullable
+    Long maxRecords;
+
+    @Option(
+            names = "--max-bytes",
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "Delete the oldest records when they take more: 500MiB, 10GiB; none for no limit.")
+    @Nullable
+    Long maxBytes;
+
+    @Option(
+            names = "--seal-idle",
+            paramLabel = "TIME",
+            converter = AgeConverter.class,
+            description = "Seal the log when nothing has been appended for this long: 30m, 1d; none to leave it open.")
+    @Nullable
+    Duration sealIdle;
+
+    @Option(names = "--compact-by-key", negatable = true, description = "Keep only the newest record of each key.")
+    @Nullable
+    Boolean compactByKey;
+
+    @Option(
+            names = "--keep-deletes",
+            paramLabel = "TIME",
+            converter = ClientOptions.TimeConverter.class,
+            description = "How long a compaction keeps a record that deletes its key (24h in a new log).")
+    @Nullable
+    Duration keepDeletes;
+
+    @Option(names = "--compression", paramLabel = "CODEC", description = "Compress new batches: none, lz4 or zstd.")
+    @Nullable
+    Compression compression;
+
+    @Option(
+            names = "--max-record-size",
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "Refuse larger records; none for the limit of the cluster.")
+    @Nullable
+    Long maxRecordSize;
+
+    @Option(
+            names = "--quota-bytes",
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "Bytes per second that all writers together may append; none for no limit.")
+    @Nullable
+    Long quotaBytes;
+
+    @Option(
+            names = "--quota-appends",
+            paramLabel = "N",
+            converter = CountConverter.class,
+            description = "Batches per second that all writers together may append; none for no limit.")
+    @Nullable
+    Long quotaAppends;
+
+    /** Returns these settings with the options that were given. */
+    LogSettings on(LogSettings before) {
+        LogSettings settings = before;
+        settings = maxAge == null ? settings : settings.withMaxAge(maxAge);
+        settings = maxRecords == null ? settings : settings.withMaxRecords(maxRecords);
+        settings = maxBytes == null ? settings : settings.withMaxBytes(maxBytes);
+        settings = compactByKey == null ? settings : settings.withCompactByKey(compactByKey);
+        settings = keepDeletes == null ? settings : settings.withKeepDeletes(keepDeletes);
+        settings = compression == null ? settings : settings.withCompression(compression);
+        settings = maxRecordSize == null ? settings : settings.withMaxRecordBytes(maxRecordSize);
+        settings = quotaBytes == null ? settings : settings.withMaxBytesPerSecond(quotaBytes);
+        settings = quotaAppends == null ? settings : settings.withMaxAppendsPerSecond(quotaAppends);
+        return sealIdle == null ? settings : settings.withIdleSeal(sealIdle);
+    }
+
+    /** Parses a time, or {@code none} as zero. */
+    public static final class AgeConverter implements ITypeConverter<Duration> {
+        @Override
+        public Duration convert(String text) {
+            return text.equalsIgnoreCase(NONE) ? Duration.ZERO : new ClientOptions.TimeConverter().convert(text);
+        }
+    }
+
+    /** Parses a number, or {@code none} as 0. */
+    static final class CountConverter implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return text.equalsIgnoreCase(NONE) ? 0L : UsageErrors.positive(text);
+        }
+    }
+
+    /** Parses a size such as {@code 10GiB}, or {@code none} as 0. */
+    public static final class SizeConverter implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            if (text.equalsIgnoreCase(NONE)) {
+                return 0L;
+            }
+            long bytes = UnitOptions.size(text);
+            if (bytes == 0) {
+                throw new TypeConversionException("'" + text + "' is too small; expected 1 or more, or none");
+            }
+            return bytes;
+        }
+    }
+}

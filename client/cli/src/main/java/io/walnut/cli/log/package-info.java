@@ -1,0 +1,5 @@
+/** {@code walnut log ...}. */
+@NullMarked
+package io.walnut.cli.log;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,5 @@
+/** {@code walnut log-level ...}. */
+@NullMarked
+package io.walnut.cli.loglevel;
+
+import org.jspecify.annotations.NullMarked;

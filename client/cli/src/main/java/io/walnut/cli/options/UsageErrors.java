@@ -1,0 +1,112 @@
+package io.walnut.cli.options;
+
+import io.walnut.cli.output.Output;
+import io.walnut.text.Printable;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.TypeConversionException;
+import picocli.CommandLine.UnmatchedArgumentException;
+
+/** Reports a wrong command line in one line, in the terms of the command line and not of the program. */
+public final class UsageErrors {
+    private UsageErrors() {}
+
+    /** Installs this for the command and all its subcommands. */
+    static void install(CommandLine walnut) {
+        walnut.setParameterExceptionHandler(UsageErrors::report);
+        ITypeConverter<Integer> ints = text -> (int) number(text, Integer.MAX_VALUE);
+        ITypeConverter<Long> longs = text -> number(text, Long.MAX_VALUE);
+        walnut.registerConverter(int.class, ints);
+        walnut.registerConverter(Integer.class, ints);
+        walnut.registerConverter(long.class, longs);
+        walnut.registerConverter(Long.class, longs);
+        walnut.registerConverter(Output.class, UsageErrors::output);
+    }
+
+    /** The error of a command that was called without one of its subcommands. */
+    public static ParameterException commandMissing(CommandSpec spec) {
+        String commands = spec.subcommands().values().stream()
+                .distinct()
+                .filter(verb -> !verb.getCommandSpec().usageMessage().hidden())
+                .map(CommandLine::getCommandName)
+                .collect(Collectors.joining(", "));
+        return new ParameterException(spec.commandLine(), "no command given; expected one of " + commands);
+    }
+
+    /** Throws if the number given for an option or parameter is too small. */
+    public static void require(CommandSpec spec, String name, long value, long min) {
+        if (value < min) {
+            throw new ParameterException(spec.commandLine(), name + " is " + value + "; expected " + min + " or more");
+        }
+    }
+
+    private static int report(ParameterException wrong, String[] arguments) {
+        CommandLine command = wrong.getCommandLine();
+        CommandSpec spec = command.getCommandSpec();
+        command.getErr()
+                .println("walnut: " + Printable.of(text(wrong)) + "; see '" + spec.qualifiedName(" ") + " --help'");
+        command.getErr().flush();
+        return spec.exitCodeOnInvalidInput();
+    }
+
+    private static String text(ParameterException wrong) {
+        if (wrong instanceof UnmatchedArgumentException unmatched
+                && !unmatched.getUnmatched().isEmpty()) {
+            return unmatched(unmatched);
+        }
+        String text = String.valueOf(wrong.getMessage())
+                .replaceAll("\\s*\\R\\s*", " ")
+                .replace("option option", "option")
+                .replaceAll("positional parameter at index \\S+ \\((\\w+)\\)", "$1");
+        // The message follows "walnut: ", so it starts in lower case.
+        return text.matches("[A-Z][a-z ].*") ? text.substring(0, 1).toLowerCase(Locale.ROOT) + text.substring(1) : text;
+    }
+
+    private static String unmatched(UnmatchedArgumentException unmatched) {
+        CommandSpec spec = unmatched.getCommandLine().getCommandSpec();
+        String found = unmatched.getUnmatched().get(0);
+        String kind = unmatched.isUnknownOption()
+                ? "unknown option"
+                : spec.subcommands().isEmpty() ? "unexpected argument" : "unknown command";
+        // Picocli always suggests something, however remote. Typos are rarely at the start of a word.
+        String beginning = found.substring(0, Math.min(found.startsWith("--") ? 4 : 2, found.length()));
+        return kind + " '" + found + "'"
+                + unmatched.getSuggestions().stream()
+                        .filter(similar -> similar.startsWith(beginning))
+                        .findFirst()
+                        .map(similar -> " (did you mean '" + similar + "'?)")
+                        .orElse("");
+    }
+
+    private static long number(String text, long max) {
+        try {
+            long number = Long.parseLong(text);
+            if (number <= max && number >= -max) {
+                return number;
+            }
+        } catch (NumberFormatException e) {
+            throw new TypeConversionException("'" + text + "' is not a whole number");
+        }
+        throw new TypeConversionException("'" + text + "' is too large; expected at most " + max);
+    }
+
+    public static long positive(String text) {
+        long number = number(text, Long.MAX_VALUE);
+        if (number < 1) {
+            throw new TypeConversionException("'" + text + "' is too small; expected 1 or more, or none");
+        }
+        return number;
+    }
+
+    private static Output output(String text) {
+        try {
+            return Output.valueOf(text.toUpperCase(Locale.ROOT));
+        } catch (IllegalArgumentException e) {
+            throw new TypeConversionException("'" + text + "' is not a format; expected table, json or jsonl");
+        }
+    }
+}

@@ -1,0 +1,37 @@
+package io.walnut.cli.options;
+
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.OffsetDateTime;
+import java.time.ZoneId;
+import java.util.List;
+import java.util.function.Function;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** Parses a point in time as people write it. */
+public final class WhenConverter implements ITypeConverter<Instant> {
+    private static final List<Function<String, Instant>> FORMS = List.of(
+            text -> OffsetDateTime.parse(text).toInstant(),
+            text -> LocalDateTime.parse(text).atZone(ZoneId.systemDefault()).toInstant(),
+            text -> LocalDate.parse(text).atStartOfDay(ZoneId.systemDefault()).toInstant());
+
+    @Override
+    public Instant convert(String text) {
+        if (text.matches("[0-9]+\\s*[A-Za-z]+")) {
+            return Instant.now().minus(new ClientOptions.TimeConverter().convert(text));
+        }
+        for (Function<String, Instant> form : FORMS) {
+            try {
+                return form.apply(text.strip().replace(' ', 'T'));
+            } catch (DateTimeException e) {
+                // the next form
+            }
+        }
+        throw new TypeConversionException("'" + text
+                + "' is not a time; expected something like 2026-01-31T09:30:00Z, 2026-01-31, or 2h for two hours"
+                + " ago");
+    }
+}

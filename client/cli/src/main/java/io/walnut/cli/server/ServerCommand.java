@@ -1,0 +1,195 @@
+package io.walnut.cli.server;
+
+import ch.qos.logback.classic.Level;
+import io.walnut.node.Node;
+import io.walnut.node.StartException;
+import io.walnut.node.config.ConfigException;
+import io.walnut.node.config.ConfigPrinter;
+import io.walnut.node.config.EffectiveConfig;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.security.AccessFile;
+import io.walnut.node.support.NodeReport;
+import io.walnut.text.Secrets;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.bridge.SLF4JBridgeHandler;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut server}: runs a node until it is stopped. */
+@Command(
+        name = "server",
+        mixinStandardHelpOptions = true,
+        description = "Run a node of a cluster until it is stopped (SIGTERM, Ctrl-C).",
+        footer = {
+            "",
+            "--set takes precedence over the environment (WALNUT_WAL_SEGMENT_SIZE for wal.segment-size), which takes",
+            "precedence over the file. --print-config shows all values and where they come from.",
+            "",
+            "Exit codes: 0 the node was stopped; 2 the configuration is wrong; 3 the node cannot start (port, data",
+            "directory, log); 4 the node failed while it was running."
+        })
+public final class ServerCommand implements Callable<Integer> {
+    static final int EXIT_CONFIG = 2;
+    static final int EXIT_START = 3;
+    static final int EXIT_FAILED = 4;
+    private static final long SMALL_HEAP_BYTES = 128 << 20;
+
+    /** Neither an option nor the name of a file with arguments, and without quotes or escapes. */
+    private static final Pattern PLAIN_VALUE = Pattern.compile("[\\w./][\\w./:,=-]*");
+
+    /** The process ends after this time even if the node has not stopped. Kubernetes and systemd wait for at least 10 s. */
+    private static final Duration STOP_LIMIT = Duration.ofMillis(9_500);
+
+    private static final Logger LOG = LoggerFactory.getLogger(ServerCommand.class);
+
+    @Option(names = "--config", paramLabel = "FILE", description = "Configuration file (YAML).")
+    @Nullable
+    Path file;
+
+    @Option(
+            names = "--set",
+            paramLabel = "KEY=VALUE",
+            description = "Set one key of the configuration. Can be repeated.")
+    Map<String, String> flags = new LinkedHashMap<>();
+
+    @Option(names = "--print-config", description = "Print the effective configuration and exit.")
+    boolean print;
+
+    @Spec
+    CommandSpec spec;
+
+    /**
+     * Reads a command line that has nothing but {@code --config FILE} and {@code --set KEY=VALUE} after the verb. Loading picocli is a
+     * fifth of a start, because the AOT cache cannot hold classes as old as its own. Returns nothing for any other command line.
+     */
+    public static Optional<ServerCommand> ofPlain(String... args) {
+        if (args.length % 2 == 0 || !args[0].equals("server")) {
+            return Optional.empty();
+        }
+        ServerCommand server = new ServerCommand();
+        for (int i = 1; i < args.length; i += 2) {
+            String value = args[i + 1];
+            int equals = value.indexOf('=');
+            if (!PLAIN_VALUE.matcher(value).matches()) {
+                return Optional.empty();
+            } else if (args[i].equals("--config") && server.file == null) {
+                server.file = Path.of(value);
+            } else if (args[i].equals("--set") && equals > 0) {
+                server.flags.put(value.substring(0, equals), value.substring(equals + 1));
+            } else {
+                return Optional.empty();
+            }
+        }
+        return Optional.of(server);
+    }
+
+    @Override
+    public Integer call() throws InterruptedException {
+        return execute(spec.commandLine().getOut(), spec.commandLine().getErr());
+    }
+
+    /** Returns the exit code, unless the node starts. */
+    public int execute(PrintWriter out, PrintWriter err) throws InterruptedException {
+        Map<String, String> environment = System.getenv();
+        try {
+            if (print) {
+                out.print(ConfigPrinter.print(file, environment, flags));
+                out.flush();
+                return 0;
+            }
+            redirectJdkLogging();
+            EffectiveConfig effective = EffectiveConfig.load(file, environment, flags);
+            NodeReport.startedWith(effective);
+            NodeConfig config = effective.config();
+            if (config.security().accessFile().isPresent()) {
+                var _ = AccessFile.check(config.security().accessFile().get());
+            }
+            run(config);
+            return 0;
+        } catch (ConfigException e) {
+            err.println("walnut: " + Secrets.hide(String.valueOf(e.getMessage()))); // it may quote a value
+            return EXIT_CONFIG;
+        } catch (StartException e) {
+            LOG.debug("cannot start", e);
+            err.println("walnut: " + e.getMessage());
+            return EXIT_START;
+        }
+    }
+
+    /** gRPC logs through {@code java.util.logging}, which would print to standard error on its own. */
+    private static void redirectJdkLogging() {
+        SLF4JBridgeHandler.removeHandlersForRootLogger();
+        SLF4JBridgeHandler.install();
+    }
+
+    private static void run(NodeConfig config) throws StartException, InterruptedException {
+        Node node = Node.start(config, ServerCommand::fail);
+        Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().name("stop").unstarted(() -> stop(node)));
+        collectStartGarbage();
+        // Waits for ever. The shutdown hook ends the process.
+        new CountDownLatch(1).await();
+    }
+
+    /**
+     * Moves what the start has created to the old generation. Otherwise the first collections under load copy it, and stop appends for
+     * up to 100 ms each. With a large state, earlier collections have done that, and another one would take long.
+     */
+    private static void collectStartGarbage() {
+        if (Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory() < SMALL_HEAP_BYTES) {
+            System.gc();
+        }
+    }
+
+    private static void stop(Node node) {
+        Thread.ofPlatform().daemon().name("stop-limit").start(() -> {
+            try {
+                Thread.sleep(STOP_LIMIT);
+            } catch (InterruptedException e) {
+                return;
+            }
+            LOG.error("the node did not stop within {}; ending the process", STOP_LIMIT);
+            Runtime.getRuntime().halt(EXIT_FAILED);
+        });
+        silenceRatis();
+        try {
+            node.stop();
+        } catch (InterruptedException e) {
+            LOG.warn("interrupted while stopping");
+        }
+        // Exits with 0, and not with the JVM's 143 for a SIGTERM, because the stop was requested and succeeded.
+        Runtime.getRuntime().halt(0);
+    }
+
+    /**
+     * Turns off Ratis's log, unless its level was set to more than errors. While Ratis closes, it refuses messages of the other
+     * members and logs each refusal as an error with a stack trace.
+     */
+    private static void silenceRatis() {
+        if (LoggerFactory.getLogger("org.apache.ratis") instanceof ch.qos.logback.classic.Logger ratis
+                && !ratis.isWarnEnabled()) {
+            ratis.setLevel(Level.OFF);
+        }
+    }
+
+    /**
+     * Ends the process at once, without closing anything. A log that cannot be written must not be touched again, and everything
+     * acknowledged is durable.
+     */
+    private static void fail(Throwable cause) {
+        LOG.error("the node has failed; ending the process", cause);
+        Runtime.getRuntime().halt(EXIT_FAILED);
+    }
+}

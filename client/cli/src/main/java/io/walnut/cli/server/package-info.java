@@ -1,0 +1,5 @@
+/** {@code walnut server}. */
+@NullMarked
+package io.walnut.cli.server;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,113 @@
+package io.walnut.cli.tail;
+
+import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.NodeOption;
+import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.PrintingCommand;
+import io.walnut.cli.output.RecordPrinter;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.LogInfo;
+import io.walnut.client.LogReader;
+import io.walnut.client.ReadOptions;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** {@code walnut tail [-f] LOG}. */
+@Command(
+        name = "tail",
+        mixinStandardHelpOptions = true,
+        description = "Print the last records of a log; with -f, wait for new ones until the log is sealed.")
+public final class TailCommand implements Callable<Integer>, PrintingCommand {
+    private final Terminal terminal;
+
+    @Parameters(paramLabel = "LOG", description = "Name of the log.")
+    String log;
+
+    @Option(
+            names = {"-f", "--follow"},
+            description =
+                    "Print new records as they arrive. --output json then prints one object per line, like jsonl.")
+    boolean follow;
+
+    @Option(
+            names = {"-n", "--lines"},
+            paramLabel = "COUNT",
+            defaultValue = "10",
+            description = "Start this many offsets before the end (default: ${DEFAULT-VALUE}).")
+    long lines;
+
+    @Option(names = "--from", paramLabel = "OFFSET", description = "Start at this offset instead.")
+    Optional<Long> from;
+
+    @Mixin
+    NodeOption node;
+
+    @Mixin
+    ClientOptions client;
+
+    @Spec
+    CommandSpec spec;
+
+    public TailCommand(Terminal terminal) {
+        this.terminal = terminal;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        try (Walnut walnut = node.connect(client, terminal)) {
+            Optional<ReadOptions> options = options(walnut);
+            RecordPrinter printer = new RecordPrinter(terminal, client.output, follow);
+            if (options.isEmpty()) {
+                printer.end();
+                return ExitCode.OK;
+            }
+            try (LogReader reader = follow ? walnut.tail(log, options.get()) : walnut.read(log, options.get())) {
+                while (true) {
+                    StoredRecord record = reader.poll(Duration.ZERO);
+                    if (record == null) {
+                        // About to wait: show what there is.
+                        terminal.flush();
+                        record = reader.next();
+                    }
+                    if (record == null) {
+                        break;
+                    }
+                    printer.print(record);
+                }
+                printer.end();
+            } finally {
+                terminal.flush();
+            }
+        }
+        return ExitCode.OK;
+    }
+
+    /** Returns what to read, or nothing if there are no records to print. */
+    private Optional<ReadOptions> options(Walnut walnut) {
+        UsageErrors.require(spec, "--lines", lines, 0);
+        from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
+        if (from.isPresent()) {
+            return Optional.of(node.applyTo(ReadOptions.from(from.get()), terminal));
+        }
+        LogInfo described = node.describe(walnut, log);
+        long start = Math.max(described.startOffset(), described.endOffset() - lines);
+        long count = described.endOffset() - start;
+        if (!follow && count == 0) {
+            return Optional.empty();
+        }
+        ReadOptions options = ReadOptions.from(start);
+        // Without a limit, records that are appended meanwhile would be printed, too.
+        return Optional.of(node.applyTo(follow ? options : options.max(count), terminal));
+    }
+}

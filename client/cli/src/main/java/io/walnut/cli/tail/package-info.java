@@ -1,0 +1,5 @@
+/** {@code walnut tail}. */
+@NullMarked
+package io.walnut.cli.tail;
+
+import org.jspecify.annotations.NullMarked;

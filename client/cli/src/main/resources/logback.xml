@@ -1,0 +1,25 @@
+<configuration>
+  <!--
+    A client on Java 17 finds this file too if it has the whole lib directory of the distribution on its class path. It cannot load
+    the classes of a node, so the appenders depend on the version of Java. java.lang.IO was added in Java 25.
+  -->
+  <define name="isJava25" class="ch.qos.logback.core.property.ResourceExistsPropertyDefiner">
+    <resource>java/lang/IO.class</resource>
+  </define>
+  <include resource="io/walnut/cli/logging/appenders-java25-${isJava25}.xml"/>
+  <!-- One line per state change. Ratis and netty tell far more than an operator wants; WALNUT_RAFT_LOG_LEVEL brings it back. -->
+  <logger name="io.walnut" level="${WALNUT_LOG_LEVEL:-INFO}"/>
+  <!-- A change of level is logged even if the new level would hide it. -->
+  <logger name="io.walnut.cli.logging.LogLevels" level="INFO"/>
+  <!-- In a service its connections and leaders are worth a line; on a terminal they would stand between the answers. -->
+  <logger name="io.walnut.client" level="${WALNUT_LOG_LEVEL:-WARN}"/>
+  <logger name="org.apache.ratis" level="${WALNUT_RAFT_LOG_LEVEL:-ERROR}"/>
+  <!-- A start that fails is told in one line by whoever started the node, not by a trace before it. -->
+  <logger name="org.apache.ratis.util.LifeCycle" level="${WALNUT_RAFT_LOG_LEVEL:-OFF}"/>
+  <!-- It reports clients that hang up, with a stack trace for each. -->
+  <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>
+  <!-- And this one each malformed message, which any stranger can send. -->
+  <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerStream" level="ERROR"/>
+  <!-- ReportingExporter says the same without a stack trace every few seconds. -->
+  <logger name="io.opentelemetry.exporter.otlp.internal.HttpExporter" level="OFF"/>
+</configuration>

@@ -1,0 +1,185 @@
+package io.walnut.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.cli.cluster.ClusterHash;
+import io.walnut.cli.cluster.StorageCommand;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.Rot;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("full")
+class CleanerTest {
+    private static final int BUSY_BYTES = 100_000;
+
+    @TempDir
+    Path directory;
+
+    private static void fill(StorageCluster cluster, int from, int to) {
+        for (int i = from; i < to; i++) {
+            if (i % 10 == 0) {
+                cluster.append("quiet", i, 100);
+            }
+            cluster.append("busy", i, BUSY_BYTES);
+        }
+    }
+
+    private StorageCluster filled() throws Exception {
+        StorageCluster cluster = new StorageCluster(directory);
+        cluster.walnut.createLog("quiet");
+        cluster.walnut.createLog("busy");
+        fill(cluster, 0, 60);
+        cluster.snapshot();
+        return cluster;
+    }
+
+    @Test
+    void aQuietLogKeepsItsRecordsAndNotTheSegmentsAroundThem() throws Exception {
+        try (StorageCluster cluster = filled()) {
+            assertThat(cluster.storage().clean().values())
+                    .allSatisfy(report -> assertThat(report.getFreedBytes()).isLessThan(BUSY_BYTES));
+            cluster.walnut.trim("busy", 59);
+            String hash = cluster.hash().hash();
+            cluster.settle();
+
+            assertThat(cluster.run(StorageCommand.Clean::new).exitCode()).isZero();
+            for (int n = 1; n <= 3; n++) {
+                assertThat(bytes(cluster.group(n)))
+                        .as("with the active and the prepared segment")
+                        .isLessThan(22L * BUSY_BYTES);
+            }
+            assertThat(cluster.hash().hash()).isEqualTo(hash);
+
+            cluster.stop(1, 2, 3);
+            cluster.record(1, "quiet", 20).flip();
+            cluster.record(2, "quiet", 30).flip();
+            cluster.start(1, 2, 3);
+            cluster.restartEmpty(3); // the snapshot that it needs is cleaned, and damaged at first
+            cluster.assertHeals(hash);
+        }
+    }
+
+    @Test
+    void smallSegmentsAreJoinedAndAFollowerStillGetsTheirEntries() throws Exception {
+        try (StorageCluster cluster = new StorageCluster(directory)) {
+            cluster.walnut.createLog("quiet");
+            cluster.settle();
+            cluster.stop(3);
+            cluster.awaitReady();
+            for (int i = 0; i < 42; i++) {
+                cluster.append("quiet", i, 100);
+                cluster.snapshot();
+            }
+            String hash = ClusterHash.of(cluster.walnut).members().getFirst().hash();
+
+            var _ = cluster.storage().clean();
+            for (int n = 1; n <= 2; n++) {
+                assertThat(Rot.files(cluster.group(n).resolve("wal"), ".seg")).hasSizeLessThan(30);
+            }
+            cluster.stop(1, 2);
+            cluster.start(1, 2, 3);
+            cluster.awaitReady();
+            assertThat(cluster.hash().hash()).isEqualTo(hash);
+            assertThat(Rot.files(cluster.group(3).resolve("snapshots"), ""))
+                    .as("it needed no snapshot")
+                    .isEmpty();
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void entriesThatAFollowerLacksAreSparedAndASnapshotReplacesThoseThatItLoses() throws Exception {
+        try (StorageCluster cluster = filled()) {
+            fill(cluster, 60, 80);
+            cluster.settle();
+            cluster.stop(3);
+            fill(cluster, 80, 100);
+            cluster.walnut.trim("busy", 100);
+            cluster.settle();
+            var _ = cluster.storage().clean();
+            assertThat(cluster.record(1, "busy", 80).file()).exists();
+            assertThatThrownBy(() -> cluster.record(1, "busy", 62)).hasMessageContaining("does not have");
+            String hash = ClusterHash.of(cluster.walnut).members().getFirst().hash();
+
+            cluster.record(3, "busy", 62).flip();
+            cluster.start(3);
+            cluster.assertHeals(hash);
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void theCleanerRunsByItself() throws Exception {
+        try (StorageCluster cluster = filled()) {
+            cluster.walnut.delete("busy");
+            long begin = System.nanoTime();
+            Members.await(
+                    "half of the cleaner's minute", () -> System.nanoTime() - begin > TimeUnit.SECONDS.toNanos(30));
+            Members.await(
+                    "space is freed",
+                    () -> cluster.member(1).storage().progress().freedBytes() > 50L * BUSY_BYTES);
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void anEmbeddedNodeJoinsItsSmallSegmentsByItself() throws Exception {
+        AtomicInteger records = new AtomicInteger();
+        try (Walnut walnut = EmbeddedWalnut.open(directory, Map.of("snapshot.every", "1s"), Walnut.builder())) {
+            walnut.createLog("quiet");
+            Path raft = directory.resolve("raft");
+            Path wal = raft.resolve(GroupDirectories.in(raft).getFirst().toString())
+                    .resolve("wal");
+            int most = 0;
+            for (int files = segments(wal); files > most - 10; files = segments(wal)) {
+                assertThat(files).as("segments without a join").isLessThan(200);
+                most = Math.max(most, files);
+                int before = files;
+                Members.await("a snapshot has begun another segment", () -> {
+                    walnut.append("quiet", Record.of(new byte[100]));
+                    records.incrementAndGet();
+                    return segments(wal) != before;
+                });
+            }
+        }
+        try (Walnut walnut = EmbeddedWalnut.open(directory)) {
+            assertThat(LogContractTest.values(walnut.read("quiet", 0))).hasSize(records.get());
+        }
+    }
+
+    private static int segments(Path wal) {
+        try {
+            return Rot.files(wal, ".seg").size();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Counts each file once, whether the WAL or a snapshot links to it. */
+    private static long bytes(Path group) throws IOException {
+        List<Path> directories = new ArrayList<>(Rot.files(group.resolve("snapshots"), ""));
+        directories.add(group.resolve("wal"));
+        Map<Object, Long> sizes = new HashMap<>();
+        for (Path directory : directories) {
+            for (Path file : Rot.files(directory, ".seg")) {
+                sizes.put(Files.getAttribute(file, "fileKey"), Files.size(file));
+            }
+        }
+        return sizes.values().stream().mapToLong(size -> size).sum();
+    }
+}

@@ -1,0 +1,85 @@
+package io.walnut.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.cli.cluster.ClusterHash;
+import io.walnut.cli.cluster.HashCommand;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.client.Record;
+import io.walnut.protocol.admin.v1.HashRequest;
+import io.walnut.protocol.admin.v1.HashResponse;
+import io.walnut.protocol.admin.v1.HashServiceGrpc;
+import io.walnut.wal.LsnRange;
+import io.walnut.wal.Wal;
+import io.walnut.wal.WalOptions;
+import io.walnut.wal.WalRecord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ClusterHashTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void theHashCoversTheLiveRecordsHoweverTheyAreDivided() throws Exception {
+        try (StorageCluster cluster = new StorageCluster(directory)) {
+            for (String log : List.of("a", "b", "empty", "z")) {
+                cluster.walnut.createLog(log);
+            }
+            cluster.append("a", 0, 10);
+            String one = cluster.hash().hash();
+            cluster.walnut.append("b", Record.of(new byte[1]), Record.of(new byte[1]), Record.of(new byte[1]));
+            cluster.append("z", 0, 10);
+            cluster.walnut.trim("b", 1);
+
+            ClusterHash.Member whole = cluster.hash().members().getFirst();
+            assertThat(whole.records()).isEqualTo(4);
+            assertThat(whole.hash()).isNotEqualTo(one);
+            List<HashResponse> parts = new ArrayList<>();
+            HashRequest.Builder next = HashRequest.newBuilder().setMaxBytes(1);
+            do {
+                parts.add(cluster.walnut.admin().call(HashServiceGrpc.getHashMethod(), next.build()));
+                next.setFrom(parts.getLast().getNext()).setIndex(parts.getLast().getIndex());
+                cluster.append("z", parts.size(), 10);
+            } while (!next.getFrom().getLog().isEmpty());
+            assertThat(parts).hasSizeGreaterThan(3);
+            assertThat(parts.stream().mapToLong(HashResponse::getLow).sum()).isEqualTo(whole.low());
+
+            cluster.walnut.trim("b", 3);
+            cluster.walnut.delete("z");
+            assertThat(cluster.hash().hash()).isEqualTo(one);
+            cluster.stop(3);
+            alterWithGoodChecksums(cluster.group(3).resolve("wal"));
+            cluster.start(3);
+            cluster.awaitReady();
+            assertThat(cluster.hash().agrees()).isFalse();
+            assertThat(cluster.run(HashCommand::new)).satisfies(ran -> {
+                assertThat(ran.exitCode()).isEqualTo(ExitCode.DAMAGED);
+                assertThat(ran.output()).containsPattern("n1 +1 +" + one).contains("different records");
+            });
+        }
+    }
+
+    private static void alterWithGoodChecksums(Path directory) throws IOException {
+        try (Wal wal = Wal.open(directory, WalOptions.defaults())) {
+            var _ = wal.sealedFiles()
+                    .replace(
+                            new LsnRange(0, wal.endLsn()),
+                            lsn -> {
+                                String bytes = StandardCharsets.ISO_8859_1
+                                        .decode(wal.read(lsn).payload())
+                                        .toString();
+                                return new WalRecord(
+                                        lsn,
+                                        wal.tag(lsn),
+                                        StandardCharsets.ISO_8859_1.encode(bytes.replace("<a:0>", "<a:1>")));
+                            },
+                            null);
+        }
+    }
+}

@@ -1,4 +1,0 @@
-package io.walnut.cli;
-
-/** A command that only prints. It may be ended at any moment, because it leaves nothing half done. */
-public interface PrintingCommand {}

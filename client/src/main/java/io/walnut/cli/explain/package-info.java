@@ -1,5 +1,0 @@
-/** Asks the members of a cluster for their status, and answers the questions of an operator from it. */
-@NullMarked
-package io.walnut.cli.explain;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/**
- * Runs clusters of node processes on this machine, for the commands {@code up}, {@code down} and {@code demo} and for process
- * tests. Start at {@link io.walnut.node.local.LocalCluster}. This package uses the server only as a program with a configuration
- * file, an HTTP port and signals.
- */
-@NullMarked
-package io.walnut.node.local;
-
-import org.jspecify.annotations.NullMarked;

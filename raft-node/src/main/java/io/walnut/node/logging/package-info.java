@@ -1,5 +1,0 @@
-/** What the process logs: the format of a line, the latest lines, and levels that change at run time. */
-@NullMarked
-package io.walnut.node.logging;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The commands {@code walnut wal ...}, which examine and repair the log of a node or program. */
-@NullMarked
-package io.walnut.node.tool;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Benchmarks of this log and of alternatives to it. The rows are those of {@code docs/reference/performance.md}. */
-@NullMarked
-package io.walnut.wal.bench;
-
-import org.jspecify.annotations.NullMarked;

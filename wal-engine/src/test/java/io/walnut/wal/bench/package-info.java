@@ -1,4 +1,0 @@
-@NullMarked
-package io.walnut.wal.bench;
-
-import org.jspecify.annotations.NullMarked;
