@@ -33,6 +33,7 @@ class ArchitectureTest {
                     "io.walnut.node.metrics..",
                     "io.walnut.node.raft..",
                     "io.walnut.node.grpc..",
+                    "io.walnut.node.service..",
                     "org.apache.ratis..",
                     "io.grpc..");
 

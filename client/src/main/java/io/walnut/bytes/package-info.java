@@ -1,4 +1,4 @@
-/** Handles the bytes of messages without copying them, for the client and the node. */
+/** Handles the bytes of messages without copying them. */
 @NullMarked
 package io.walnut.bytes;
 

@@ -4,7 +4,6 @@ import io.walnut.client.Walnut;
 import io.walnut.node.config.ConsoleConfig;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
-import io.walnut.node.grpc.GroupLogs;
 import io.walnut.node.grpc.GrpcServer;
 import io.walnut.node.grpc.admin.AdminServices;
 import io.walnut.node.http.Health;
@@ -19,6 +18,10 @@ import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.service.group.GroupReplica;
 import io.walnut.node.support.BuildVersion;
 import io.walnut.node.task.CriticalSection;
 import io.walnut.text.SystemErrors;
@@ -45,8 +48,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node, which consists of the data directory, the Raft group, the client services and the HTTP port. They are opened in this
- * order and closed in reverse.
+ * A node, which consists of the data directory, the Raft group, the service layer, the gRPC port and the HTTP port. They are
+ * opened in this order and closed in reverse.
  */
 public final class Node implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Node.class);
@@ -60,16 +63,17 @@ public final class Node implements AutoCloseable {
 
     private final NodeConfig config;
     private final RaftGroupNode group;
-    private final GroupLogs logs;
-    private final GrpcServer rpc;
+    private final GroupLeader leader;
+    private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final Deque<AutoCloseable> opened;
 
-    private Node(NodeConfig config, RaftGroupNode group, GroupLogs logs, GrpcServer rpc, Deque<AutoCloseable> opened) {
+    private Node(
+            NodeConfig config, RaftGroupNode group, GroupLeader leader, GrpcServer grpc, Deque<AutoCloseable> opened) {
         this.config = config;
         this.group = group;
-        this.logs = logs;
-        this.rpc = rpc;
+        this.leader = leader;
+        this.grpc = grpc;
         this.opened = opened;
     }
 
@@ -109,7 +113,7 @@ public final class Node implements AutoCloseable {
                         cause)));
         try {
             EmbeddedWalnut.awaitReady(node::health, config.dataDir());
-            return node.rpc.inProcessClient(client, node::close);
+            return node.grpc.inProcessClient(client, node::close);
         } catch (StartException | RuntimeException | Error e) {
             node.close();
             throw e;
@@ -132,21 +136,27 @@ public final class Node implements AutoCloseable {
             MemberReports reports = new MemberReports();
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
-            GroupLogs logs = new GroupLogs(group, config, BuildVersion.version(), metrics, InstantSource.system());
-            opened(opened, logs);
-            opened(opened, new StorageWatch(group, logs, config));
-            GrpcServer rpc = opened(
+            GroupReplica replica = new GroupReplica(group, config.nodeId());
+            GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
+            LogMaintenance maintenance = opened(opened, new LogMaintenance(group, leader, config));
+            opened(opened, new StorageWatch(group, leader, maintenance, config));
+            ClusterOperations cluster =
+                    new ClusterOperations(group, reports, config, BuildVersion.version(), InstantSource.system());
+            NodeService service = opened(
+                    opened,
+                    new NodeService(replica, leader, maintenance::compact, cluster::unfilteredStatus, config, metrics));
+            GrpcServer grpc = opened(
                     opened,
                     embedded
-                            ? GrpcServer.startInProcess(config, logs, metrics)
-                            : GrpcServer.start(config, logs, metrics, guard, new AdminServices(group, config)));
-            Node node = new Node(config, group, logs, rpc, opened);
+                            ? GrpcServer.startInProcess(config, service, metrics)
+                            : GrpcServer.start(config, service, metrics, guard, new AdminServices(group, config)));
+            Node node = new Node(config, group, leader, grpc, opened);
             if (embedded) {
                 return node;
             }
-            NodeGauges.register(metrics, group, logs, node::health);
+            NodeGauges.register(metrics, group, leader, node::health);
             // Also without a console of its own, because the consoles of the other members ask for its report.
-            Api api = Api.of(config, group, logs, metrics, reports);
+            Api api = Api.of(config, service, cluster, metrics);
             opened(
                     opened,
                     new HttpPort(
@@ -161,7 +171,7 @@ public final class Node implements AutoCloseable {
                                     "java",
                                     Runtime.version().toString()),
                             config.console().shows() == ConsoleConfig.Shows.NONE ? null : api));
-            rpc.serving(true);
+            grpc.serving(true);
             LOG.info(
                     "node={} cluster={} data={} client={} peer={} http={}: started",
                     config.nodeId(),
@@ -283,12 +293,12 @@ public final class Node implements AutoCloseable {
         }
         LOG.info("node={}: stopping", config.nodeId());
         try {
-            rpc.serving(false);
-            if (!logs.batcher().drain(DRAIN)) {
+            grpc.serving(false);
+            if (!leader.batcher().drain(DRAIN)) {
                 LOG.warn("node={}: some appends were not answered before the node stopped", config.nodeId());
             }
             group.transferLeadership(TRANSFER);
-            rpc.stop(CALLS);
+            grpc.stop(CALLS);
         } finally {
             close();
         }

@@ -1,7 +1,5 @@
 package io.walnut.node;
 
-import io.walnut.node.grpc.GroupLogs;
-import io.walnut.node.grpc.HeapGuard;
 import io.walnut.node.http.Health;
 import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeEvents;
@@ -12,6 +10,8 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Member;
+import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.service.group.HeapGuard;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.IndexMaintenance;
 import java.util.List;
@@ -23,14 +23,15 @@ import java.util.stream.Stream;
 final class NodeGauges {
     private NodeGauges() {}
 
-    static void register(NodeMetrics metrics, RaftGroupNode group, GroupLogs logs, Supplier<Health> health) {
+    static void register(NodeMetrics metrics, RaftGroupNode group, GroupLeader leader, Supplier<Health> health) {
         GroupMetrics figures = new GroupMetrics(group);
         metrics.gauge(Metric.WALNUT_READY, () -> health.get().ready() ? 1 : 0);
         metrics.gauge(
                 Metric.WALNUT_PAUSED_SECONDS, () -> group.alarms().pauses().millis() / 1e3);
-        metrics.gauge(Metric.WALNUT_APPEND_IN_FLIGHT_BYTES, () -> logs.batcher().inFlightBytes());
+        metrics.gauge(
+                Metric.WALNUT_APPEND_IN_FLIGHT_BYTES, () -> leader.batcher().inFlightBytes());
         metrics.gauge(Metric.WALNUT_LOGS, () -> group.logs().size());
-        heap(metrics, logs.heap());
+        heap(metrics, leader.heap());
         raft(metrics, group, figures);
         members(metrics, group, figures);
         alarms(metrics, group);

@@ -1,6 +1,5 @@
 package io.walnut.node;
 
-import io.walnut.node.grpc.GroupLogs;
 import io.walnut.wal.logs.LogIndex;
 import java.util.List;
 import java.util.Map;
@@ -17,12 +16,12 @@ import org.slf4j.LoggerFactory;
 final class StateUpgrade {
     private static final Logger LOG = LoggerFactory.getLogger(StateUpgrade.class);
 
-    private final GroupLogs logs;
+    private final LogMaintenance logs;
 
     private final Map<String, Integer> versions = new ConcurrentHashMap<>();
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null); // used by one thread at a time
 
-    StateUpgrade(GroupLogs logs) {
+    StateUpgrade(LogMaintenance logs) {
         this.logs = logs;
     }
 

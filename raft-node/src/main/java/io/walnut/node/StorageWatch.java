@@ -1,12 +1,12 @@
 package io.walnut.node;
 
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.grpc.GroupLogs;
-import io.walnut.node.grpc.HeapGuard;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.VoterDisks;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.service.group.HeapGuard;
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.HashMap;
@@ -33,7 +33,8 @@ final class StorageWatch implements AutoCloseable {
     private static final Duration EVERY = Duration.ofMillis(250);
 
     private final RaftGroupNode group;
-    private final GroupLogs logs;
+    private final GroupLeader leader;
+    private final LogMaintenance maintenance;
     private final StateUpgrade upgrade;
     private final String nodeId;
     private final ScheduledExecutorService timer;
@@ -41,10 +42,11 @@ final class StorageWatch implements AutoCloseable {
     // Owned by decide(), which runs in one thread at a time.
     private boolean refusing;
 
-    StorageWatch(RaftGroupNode group, GroupLogs logs, NodeConfig config) {
+    StorageWatch(RaftGroupNode group, GroupLeader leader, LogMaintenance maintenance, NodeConfig config) {
         this.group = group;
-        this.logs = logs;
-        this.upgrade = new StateUpgrade(logs);
+        this.leader = leader;
+        this.maintenance = maintenance;
+        this.upgrade = new StateUpgrade(maintenance);
         this.nodeId = config.nodeId();
         this.timer = Executors.newSingleThreadScheduledExecutor(
                 Thread.ofPlatform().daemon().name("storage-watch").factory());
@@ -54,7 +56,7 @@ final class StorageWatch implements AutoCloseable {
 
     /** Reports this node's heap, and learns the limits of the followers. */
     private void watchHeaps() {
-        HeapGuard heap = logs.heap();
+        HeapGuard heap = leader.heap();
         group.alarms().reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
         Map<String, Long> limits = new HashMap<>();
         group.followers().forEach((id, note) -> {
@@ -78,7 +80,7 @@ final class StorageWatch implements AutoCloseable {
                         .filter(id -> !id.equals(nodeId))
                         .toList(),
                 followers.keySet());
-        logs.correctTime();
+        maintenance.correctTime();
         VoterDisks disks = VoterDisks.of(nodeId, group.storageFull().isPresent(), group.members(), followers);
         refuse(
                 disks.majorityHasSpace()
@@ -96,7 +98,7 @@ final class StorageWatch implements AutoCloseable {
             LOG.info(
                     "{}", refusing ? "refusing appends: " + why : "accepting appends again: a majority has free space");
         }
-        logs.groupFull(why);
+        leader.freeSpace().groupFull(why);
     }
 
     @Override

@@ -3,7 +3,9 @@ package io.walnut.node;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
+import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
@@ -16,9 +18,13 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.walnut.node.append.CommandLog;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.TlsContexts;
+import io.walnut.node.service.LogLeader;
+import io.walnut.node.service.LogReplica;
 import java.io.IOException;
 import java.io.ObjectInputStream;
 import java.nio.file.Files;
@@ -41,12 +47,61 @@ class ArchitectureTest {
             .resideInAPackage("org.apache.ratis..");
 
     @ArchTest
-    static final ArchRule onlyRpcTouchesGrpc = noClasses()
+    static final ArchRule onlyTheGrpcAdapterTouchesGrpc = noClasses()
             .that()
             .resideOutsideOfPackage("io.walnut.node.grpc..")
             .should()
             .dependOnClassesThat(resideInAnyPackage("io.grpc..", "io.walnut.protocol..")
                     .and(resideOutsideOfPackage("..io.netty..")));
+
+    /** The services for operators, in {@code grpc.admin}, may call the Raft group. */
+    @ArchTest
+    static final ArchRule protocolsDoNotReachPastTheServiceLayer = noClasses()
+            .that()
+            .resideInAnyPackage("io.walnut.node.grpc", "io.walnut.node.http..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                    "io.walnut.node.raft..",
+                    "io.walnut.node.append..",
+                    "io.walnut.node.read..",
+                    "io.walnut.node.retention..",
+                    "io.walnut.node.service.group..")
+            .orShould()
+            .dependOnClassesThat()
+            .belongToAnyOf(LogReplica.class, LogLeader.class);
+
+    @ArchTest
+    static final ArchRule theServiceLayerKnowsNoProtocol = noClasses()
+            .that()
+            .resideInAPackage("io.walnut.node.service..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                    "io.walnut.node.grpc..",
+                    "io.walnut.node.http..",
+                    "io.walnut.node.net..",
+                    "io.walnut.protocol..",
+                    "io.grpc..",
+                    "com.fasterxml..");
+
+    /** Batches are stored in Protobuf's encoding. */
+    @ArchTest
+    static final ArchRule theServiceLayerUsesProtobufOnlyToScanBatches = noClasses()
+            .that()
+            .resideInAPackage("io.walnut.node.service..")
+            .and()
+            .doNotHaveSimpleName("BatchCheck")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("com.google.protobuf..");
+
+    @ArchTest
+    static final ArchRule onlyTheServiceLayerAuditsChanges = noClasses()
+            .that()
+            .resideOutsideOfPackage("io.walnut.node.service")
+            .should()
+            .accessTargetWhere(target(nameMatching("changed")).and(target(owner(type(AuditLog.class)))));
 
     @ArchTest
     static final ArchRule onlyPortsTouchNetty = noClasses()
@@ -129,11 +184,13 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("io.walnut..");
 
-    /** The batcher gathers for any log, and is tested without one. */
+    /** The batcher works with any log, and is tested without one. Only its adapter knows the Raft group. */
     @ArchTest
     static final ArchRule theBatcherKnowsOnlyCommandsAndMetrics = classes()
             .that()
             .resideInAPackage("io.walnut.node.append..")
+            .and()
+            .doNotBelongToAnyOf(CommandLog.class)
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage(
@@ -159,6 +216,7 @@ class ArchitectureTest {
                     "io.walnut.node.metrics..",
                     "io.walnut.node.raft..",
                     "io.walnut.node.grpc..",
+                    "io.walnut.node.service..",
                     "io.walnut.wal..");
 
     @ArchTest

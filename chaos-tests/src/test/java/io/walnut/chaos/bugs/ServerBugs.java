@@ -5,9 +5,10 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.append.AppendRefusedException.Reason;
-import io.walnut.node.grpc.GroupLogs;
 import io.walnut.node.raft.state.SubmitException;
-import io.walnut.protocol.v1.AppendResponse;
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.LogReplica;
+import io.walnut.node.service.group.GroupLeader;
 import io.walnut.protocol.v1.Record;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.Command.AppendItem;
@@ -45,21 +46,21 @@ public class ServerBugs extends BugHelper {
         return SPLITTING.get();
     }
 
-    public CompletableFuture<AppendResponse> split(
-            GroupLogs logs, AppendItem batch, long deadlineNanos, Runnable admitted) {
+    public CompletableFuture<AppendReceipt> split(
+            GroupLeader leader, AppendItem batch, long deadlineNanos, Runnable admitted) {
         List<Record> records = records(batch);
         List<Record> first = records.subList(0, records.size() / 2);
         List<Record> second = records.subList(first.size(), records.size());
-        return append(logs, part(batch, first, 0), deadlineNanos, admitted)
-                .thenCompose(done -> append(logs, part(batch, second, first.size()), deadlineNanos, () -> {})
+        return append(leader, part(batch, first, 0), deadlineNanos, admitted)
+                .thenCompose(done -> append(leader, part(batch, second, first.size()), deadlineNanos, () -> {})
                         .thenApply(_ -> done));
     }
 
-    private static CompletableFuture<AppendResponse> append(
-            GroupLogs logs, AppendItem batch, long deadlineNanos, Runnable admitted) {
+    private static CompletableFuture<AppendReceipt> append(
+            GroupLeader leader, AppendItem batch, long deadlineNanos, Runnable admitted) {
         SPLITTING.set(true);
         try {
-            return logs.append(batch, deadlineNanos, admitted);
+            return leader.append(batch, deadlineNanos, admitted);
         } finally {
             SPLITTING.set(false);
         }
@@ -113,14 +114,14 @@ public class ServerBugs extends BugHelper {
 
     // ---- answers that are made up
 
-    public CompletableFuture<AppendResponse> atTheEndAsItIs(
-            CompletableFuture<AppendResponse> answer, GroupLogs logs, AppendItem batch) {
+    public CompletableFuture<AppendReceipt> atTheEndAsItIs(
+            CompletableFuture<AppendReceipt> answer, LogReplica logs, AppendItem batch) {
         long end = end(logs, batch);
         return answer.thenApply(done -> at(done, end, batch));
     }
 
-    public CompletableFuture<AppendResponse> successAnyway(
-            CompletableFuture<AppendResponse> answer, GroupLogs logs, AppendItem batch) {
+    public CompletableFuture<AppendReceipt> successAnyway(
+            CompletableFuture<AppendReceipt> answer, LogReplica logs, AppendItem batch) {
         return answer.exceptionally(failure -> {
             Throwable cause =
                     failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
@@ -130,18 +131,16 @@ public class ServerBugs extends BugHelper {
                 throw new CompletionException(cause);
             }
             hit();
-            return at(AppendResponse.getDefaultInstance(), end(logs, batch), batch);
+            return at(new AppendReceipt(0, 0, 0, false, 0), end(logs, batch), batch);
         });
     }
 
-    private static AppendResponse at(AppendResponse answer, long offset, AppendItem batch) {
-        return answer.toBuilder()
-                .setFirstOffset(offset)
-                .setNextOffset(offset + batch.count())
-                .build();
+    private static AppendReceipt at(AppendReceipt answer, long offset, AppendItem batch) {
+        return new AppendReceipt(
+                offset, offset + batch.count(), answer.timestampMs(), answer.duplicate(), answer.token());
     }
 
-    private static long end(GroupLogs logs, AppendItem batch) {
+    private static long end(LogReplica logs, AppendItem batch) {
         return logs.list("", "", Integer.MAX_VALUE).stream()
                 .filter(log -> log.id() == batch.logId())
                 .mapToLong(LogInfo::endOffset)
@@ -159,7 +158,7 @@ public class ServerBugs extends BugHelper {
                 .log;
     }
 
-    public void onItsWay(CompletableFuture<AppendResponse> answer, AppendItem batch) {
+    public void onItsWay(CompletableFuture<AppendReceipt> answer, AppendItem batch) {
         AtomicLong records = onTheirWay(batch.logId());
         records.addAndGet(batch.count());
         CompletableFuture<?> _ = answer.whenComplete((_, _) -> records.addAndGet(-batch.count()));

@@ -1,5 +1,5 @@
 /**
- * Gathers the appends of many clients and logs into Raft entries.
+ * Gathers the appends of many clients and logs into Raft entries, and writes these and all other commands to the Raft group.
  *
  * <pre>
  *   append(batch) --over budget--> waiting: as many bytes again, first in, first out; beyond that OVERLOADED
@@ -9,7 +9,7 @@
  * </pre>
  *
  * <p>Batches that arrive while N entries are in flight form the next entry. So a single append is sent at once, and a busy node
- * makes large entries, without a timer. This package depends on neither gRPC nor Ratis.
+ * makes large entries, without a timer. Only {@link io.walnut.node.append.CommandLog} knows the Raft group.
  */
 @NullMarked
 package io.walnut.node.append;

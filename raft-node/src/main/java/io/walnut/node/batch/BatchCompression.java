@@ -23,6 +23,11 @@ public final class BatchCompression {
 
     private BatchCompression() {}
 
+    /** Returns whether a log may have this codec, where 0 means no compression. */
+    public static boolean isKnown(long codec) {
+        return codec == 0 || codec == Codec.LZ4 || codec == Codec.ZSTD;
+    }
+
     /** Returns the batch itself if the codec is 0, or would not make it smaller. */
     public static ByteBuffer compress(ByteBuffer batch, long codec) {
         if (codec == 0 || batch.remaining() < SMALLEST_BYTES) {

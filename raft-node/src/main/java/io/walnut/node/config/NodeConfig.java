@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param segmentBytes size of a segment file of the WAL
  * @param openSegments sealed segments that the WAL keeps open
  * @param electionTimeout shortest time without a leader after which a node stands for election
+ * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
  */
 public record NodeConfig(
         String nodeId,
@@ -39,6 +40,7 @@ public record NodeConfig(
         Snapshot snapshot,
         Duration electionTimeout,
         ClientQuota quota,
+        long catchUpBytes,
         SecurityConfig security,
         TracingConfig tracing) {
 
@@ -156,6 +158,7 @@ public record NodeConfig(
                         get(values, Settings.SNAPSHOT_SEND_RATE)),
                 get(values, Settings.ELECTION_TIMEOUT),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
+                get(values, Settings.CATCH_UP_BYTES),
                 SecurityConfig.of(values),
                 TracingConfig.of(values));
         config.checkConsistency();

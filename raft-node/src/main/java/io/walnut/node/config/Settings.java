@@ -132,6 +132,11 @@ final class Settings {
             "0",
             integer(0, 100_000_000),
             "calls and batches per second that one client may send; 0 for no limit");
+    static final Setting<Long> CATCH_UP_BYTES = new Setting<>(
+            "quota.catch-up-bytes",
+            "0",
+            bytes(0, 1024 * GIB),
+            "bytes per second that this node sends to all readers that are far behind the end of their log; 0 for no limit");
 
     static final Setting<Integer> CONNECTIONS = new Setting<>(
             "limits.connections",
@@ -190,6 +195,7 @@ final class Settings {
             HTTP_HOSTS,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
+            CATCH_UP_BYTES,
             CONNECTIONS,
             CONNECTION_CALLS,
             TLS_DIR,
@@ -234,6 +240,7 @@ final class Settings {
             ELECTION_TIMEOUT,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
+            CATCH_UP_BYTES,
             TLS_DIR,
             TLS_CA,
             TLS_CERT,

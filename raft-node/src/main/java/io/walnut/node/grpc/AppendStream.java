@@ -1,17 +1,17 @@
 package io.walnut.node.grpc;
 
-import io.grpc.Context;
-import io.grpc.Deadline;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
+import io.walnut.node.service.AppendOperations;
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.AppendSequence;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException;
 import io.walnut.protocol.v1.AppendRequest;
-import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.AppendStreamResponse;
-import io.walnut.protocol.v1.ErrorCode;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,73 +23,66 @@ final class AppendStream implements StreamObserver<AppendRequest> {
     private static final int MAX_UNANSWERED = 256;
     private static final int REQUESTED_AHEAD = 8;
 
-    private final Appends appends;
+    private final AppendSequence appends;
     private final GrpcErrors errors;
     private final ServerCallStreamObserver<AppendStreamResponse> client;
-    private final @Nullable Deadline deadline;
 
-    /** Completes when all requests so far have been passed on. Owned by {@link #onNext}. */
-    private CompletableFuture<?> aside = CompletableFuture.completedFuture(null);
+    /** Why a request was not authorized. The call ends with it once the earlier requests are answered, and ignores later ones. */
+    private volatile @Nullable ServiceException refusal;
 
     // Guarded by this.
     private final ArrayDeque<CompletableFuture<AppendStreamResponse>> unanswered = new ArrayDeque<>();
     private int withheld;
-    private boolean clientHasEnded;
+    private boolean ending;
 
     /** Pending calls of {@link #answer}. The thread that raises this from 0 handles them all. */
     private final AtomicInteger answerRequests = new AtomicInteger();
 
     AppendStream(
-            Appends appends,
+            AppendOperations appends,
+            CallContext call,
             GrpcErrors errors,
-            ServerCallStreamObserver<AppendStreamResponse> client,
-            @Nullable Deadline deadline) {
-        this.appends = appends;
+            ServerCallStreamObserver<AppendStreamResponse> client) {
         this.errors = errors;
         this.client = client;
-        this.deadline = deadline;
+        this.appends = appends.openSequence(call, this::takeNext, client::isCancelled);
         client.disableAutoRequest();
         client.setOnReadyHandler(this::answer);
-        // Appends in flight complete on their own, and their responses are dropped. So are requests that wait aside.
+        // Appends in flight complete on their own, and their responses are dropped. So are deferred requests.
         client.setOnCancelHandler(() -> {});
         client.request(REQUESTED_AHEAD);
     }
 
+    /** Runs in the thread of the socket, and does not block. */
     @Override
     public void onNext(AppendRequest request) {
-        CompletableFuture<AppendStreamResponse> response = append(request).handle(this::response);
+        if (refusal != null) {
+            return;
+        }
+        CompletableFuture<AppendReceipt> receipt;
+        try {
+            receipt = appends.append(AppendMessages.batch(request));
+        } catch (ServiceException e) {
+            refusal = e;
+            endAfterResponses();
+            return;
+        }
+        if (appends.lastWasDeferred()) {
+            ClientConnection.countUntil(receipt, request.getSerializedSize());
+        }
+        CompletableFuture<AppendStreamResponse> response = receipt.handle(this::response);
         synchronized (this) {
             unanswered.add(response);
         }
         CompletableFuture<?> _ = response.thenRun(this::answer);
     }
 
-    /** Runs in the thread of the socket. A request that may have to wait goes to another thread, and later ones queue behind it. */
-    @SuppressWarnings("FutureReturnValueIgnored") // the inner future is returned
-    private CompletableFuture<AppendResponse> append(AppendRequest request) {
-        CompletableFuture<AppendResponse> answer =
-                aside.isDone() ? appends.appendAtOnce(request, deadline, this::takeNext) : null;
-        if (answer != null) {
-            return answer;
-        }
-        var passedOn = aside.handleAsync(
-                (_, _) -> client.isCancelled()
-                        ? CompletableFuture.<AppendResponse>failedFuture(
-                                RequestException.of(ErrorCode.ERROR_CODE_UNAVAILABLE, "the stream has ended"))
-                        : appends.append(request, deadline, this::takeNext),
-                Context.current().fixedContextExecutor(Thread::startVirtualThread));
-        aside = passedOn;
-        answer = passedOn.thenCompose(Function.identity());
-        ClientConnection.countUntil(answer, request.getSerializedSize());
-        return answer;
-    }
-
-    private AppendStreamResponse response(@Nullable AppendResponse ok, @Nullable Throwable failure) {
+    private AppendStreamResponse response(@Nullable AppendReceipt ok, @Nullable Throwable failure) {
         AppendStreamResponse.Builder response = AppendStreamResponse.newBuilder();
         if (failure != null) {
             response.setError(errors.detail(failure));
         } else if (ok != null) {
-            response.setOk(ok);
+            response.setOk(AppendMessages.response(ok));
         }
         return response.build();
     }
@@ -137,8 +130,8 @@ final class AppendStream implements StreamObserver<AppendRequest> {
                 request = withheld;
                 withheld = 0;
             }
-            ended = clientHasEnded && unanswered.isEmpty();
-            clientHasEnded &= !ended;
+            ended = ending && unanswered.isEmpty();
+            ending &= !ended;
         }
         if (client.isCancelled()) {
             return;
@@ -147,7 +140,12 @@ final class AppendStream implements StreamObserver<AppendRequest> {
             client.request(request);
         }
         if (ended) {
-            client.onCompleted();
+            ServiceException refused = refusal;
+            if (refused == null) {
+                client.onCompleted();
+            } else {
+                client.onError(errors.status(refused));
+            }
         }
     }
 
@@ -158,8 +156,14 @@ final class AppendStream implements StreamObserver<AppendRequest> {
 
     @Override
     public void onCompleted() {
+        if (refusal == null) {
+            endAfterResponses();
+        }
+    }
+
+    private void endAfterResponses() {
         synchronized (this) {
-            clientHasEnded = true;
+            ending = true;
         }
         answer();
     }

@@ -13,7 +13,8 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.grpc.netty.shaded.io.netty.handler.codec.http2.Http2Exception;
 import io.walnut.node.net.GatedConnection;
 import io.walnut.node.security.AccessRefusedException;
-import io.walnut.protocol.v1.ErrorCode;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -67,13 +68,13 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     }
 
     /** Counts the current call until it ends. */
-    void begin(ServerCall<?, ?> call) throws RequestException {
+    void begin(ServerCall<?, ?> call) throws ServiceException {
         int limit = visitor.isStranger() ? ClientPort.STRANGER_CALLS : port.mostCalls;
         if (calls.size() >= limit) {
-            throw RequestException.of(
-                    ErrorCode.ERROR_CODE_OVERLOADED,
+            throw ServiceException.of(
+                    Code.OVERLOADED,
                     visitor.refused(
-                            AuthorizedCall.nameOf(call),
+                            CallContexts.nameOf(call),
                             new AccessRefusedException("the connection has " + limit
                                     + " open calls (limits.connection-calls); end some, or open another connection")));
         }

@@ -5,22 +5,19 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.ProtoUtils;
-import io.walnut.node.append.AppendRefusedException;
-import io.walnut.node.raft.state.SubmitException;
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.protocol.v1.Damage;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Callable;
 import java.util.function.Function;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Converts every failure of a request into an {@link ErrorDetail}, and into a gRPC status that contains it. */
 public final class GrpcErrors {
-    private static final Logger LOG = LoggerFactory.getLogger(GrpcErrors.class);
-
     /** The trailer with the details, for all calls except the append stream, whose responses contain them. */
     static final Metadata.Key<ErrorDetail> TRAILER =
             Metadata.Key.of("walnut-error-bin", ProtoUtils.metadataMarshaller(ErrorDetail.getDefaultInstance()));
@@ -31,9 +28,7 @@ public final class GrpcErrors {
      */
     private static final int MAX_MESSAGE_BYTES = 1_600;
 
-    private static final int SHORTEST_RETRY_MS = 20;
-
-    static final String NO_LEADER = "this node knows no leader at the moment";
+    private static final String CODE_PREFIX = "ERROR_CODE_";
 
     private final Function<String, Optional<String>> clientAddressOf;
 
@@ -42,27 +37,62 @@ public final class GrpcErrors {
         this.clientAddressOf = clientAddressOf;
     }
 
+    /** Ends a unary call with the result of the handler, or with its failure. */
+    public <A> void answer(StreamObserver<A> client, Callable<A> handler) {
+        A answer;
+        try {
+            answer = handler.call();
+        } catch (Exception e) {
+            if (e instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            client.onError(status(e));
+            return;
+        }
+        client.onNext(answer);
+        client.onCompleted();
+    }
+
     /** Returns the details that the client receives about a failure. */
     ErrorDetail detail(Throwable failure) {
-        Throwable cause = failure;
-        while ((cause instanceof CompletionException || cause instanceof ExecutionException)
-                && cause.getCause() != null) {
-            cause = cause.getCause();
+        ServiceException error = ServiceException.from(failure);
+        ErrorDetail.Builder detail = ErrorDetail.newBuilder()
+                .setCode(ErrorCode.valueOf(CODE_PREFIX + error.code().name()))
+                .setMessage(shortened(ByteString.copyFromUtf8(String.valueOf(error.getMessage()))))
+                .setRetryable(error.isRetryable())
+                .setMayHaveBeenApplied(error.mayHaveBeenApplied());
+        switch (error) {
+            case ServiceException.Plain _ -> {}
+            case ServiceException.NotLeader e ->
+                e.leaderId().ifPresent(id -> {
+                    detail.setLeaderId(id);
+                    clientAddressOf.apply(id).ifPresent(detail::setLeaderAddress);
+                });
+            case ServiceException.Overloaded e -> detail.setRetryAfterMs(e.retryAfterMs);
+            case ServiceException.RecordTooLarge e -> detail.setRecordInBatch(e.recordInBatch);
+            case ServiceException.OutOfRange e ->
+                detail.setStartOffset(e.startOffset).setEndOffset(e.endOffset);
+            case ServiceException.Rejected e ->
+                detail.setStartOffset(e.startOffset)
+                        .setEndOffset(e.endOffset)
+                        .setCursorOffset(e.cursorOffset)
+                        .setCurrentEpoch(e.currentEpoch);
+            case ServiceException.Damaged e ->
+                detail.setStartOffset(e.startOffset)
+                        .setEndOffset(e.endOffset)
+                        .setDamage(Damage.newBuilder().setNodeId(e.nodeId).setMembers(e.members));
         }
-        ErrorDetail.Builder detail = ErrorDetail.newBuilder().setMessage(String.valueOf(cause.getMessage()));
-        switch (cause) {
-            case RequestException request -> detail.mergeFrom(request.detail());
-            case AppendRefusedException refused -> detail.setCode(codeOf(refused.reason()));
-            case SubmitException submit -> submitFailure(submit, detail);
-            default -> {
-                LOG.warn("a request failed with an unexpected exception", cause);
-                detail.setCode(ErrorCode.ERROR_CODE_INTERNAL)
-                        .setMessage("internal error: " + cause)
-                        // It is unknown how far the request got.
-                        .setMayHaveBeenApplied(true);
-            }
-        }
-        return withConsequences(detail.setMessage(shortened(detail.getMessageBytes())));
+        return detail.build();
+    }
+
+    /** Returns the code in the trailers of a call that has failed. */
+    static Code codeIn(Metadata trailers) {
+        ErrorDetail detail = trailers.get(TRAILER);
+        return detail == null ? Code.INTERNAL : codeOf(detail.getCode());
+    }
+
+    static Code codeOf(ErrorCode code) {
+        return Code.valueOf(code.name().substring(CODE_PREFIX.length()));
     }
 
     /** Cuts out the middle of a long message, where it quotes the request, and keeps the advice at its end. */
@@ -72,66 +102,6 @@ public final class GrpcErrors {
                 ? message.toStringUtf8()
                 : message.substring(0, half).toStringUtf8() + " [" + (message.size() - 2 * half) + " bytes left out] "
                         + message.substring(message.size() - half).toStringUtf8();
-    }
-
-    private void submitFailure(SubmitException failure, ErrorDetail.Builder detail) {
-        switch (failure) {
-            case SubmitException.NotLeader notLeader -> {
-                // Not Ratis's message, which contains ids that mean nothing to a client.
-                detail.setCode(ErrorCode.ERROR_CODE_NOT_LEADER)
-                        .setMessage(notLeader
-                                .leaderId()
-                                .map(id -> "this node is not the leader; " + id + " is")
-                                .orElse(NO_LEADER));
-                notLeader.leaderId().ifPresent(id -> leader(id, detail));
-            }
-            case SubmitException.Overloaded _ -> detail.setCode(ErrorCode.ERROR_CODE_OVERLOADED);
-            case SubmitException.StorageFull _ -> detail.setCode(ErrorCode.ERROR_CODE_STORAGE_FULL);
-            case SubmitException.OutcomeUnknown _ -> detail.setCode(ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN);
-            case SubmitException.NodeFailed _ -> detail.setCode(ErrorCode.ERROR_CODE_NODE_FAILED);
-        }
-    }
-
-    private void leader(String id, ErrorDetail.Builder detail) {
-        detail.setLeaderId(id);
-        clientAddressOf.apply(id).ifPresent(detail::setLeaderAddress);
-    }
-
-    /** Returns the error of a node that is not the leader. It names {@code leader}, if the node knows it. */
-    public RequestException notLeader(String nodeId, Optional<String> leader) {
-        ErrorDetail.Builder detail = ErrorDetail.newBuilder()
-                .setCode(ErrorCode.ERROR_CODE_NOT_LEADER)
-                .setMessage(leader.map(id -> "node " + nodeId + " is not the leader; " + id + " is")
-                        .orElse("node " + nodeId + " is not the leader, and knows no leader at the moment"));
-        leader.ifPresent(id -> leader(id, detail));
-        return new RequestException(withConsequences(detail));
-    }
-
-    private static ErrorCode codeOf(AppendRefusedException.Reason reason) {
-        return switch (reason) {
-            case OVERLOADED -> ErrorCode.ERROR_CODE_OVERLOADED;
-            case NOT_SENT_IN_TIME -> ErrorCode.ERROR_CODE_UNAVAILABLE;
-            case OUTCOME_UNKNOWN -> ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN;
-            case STOPPING -> ErrorCode.ERROR_CODE_UNAVAILABLE;
-        };
-    }
-
-    private static ErrorDetail withConsequences(ErrorDetail.Builder detail) {
-        return switch (detail.getCode()) {
-            case ERROR_CODE_OUTCOME_UNKNOWN ->
-                detail.setMayHaveBeenApplied(true).setRetryable(true).build();
-            case ERROR_CODE_OVERLOADED ->
-                detail.setRetryable(true)
-                        .setRetryAfterMs(Math.max(SHORTEST_RETRY_MS, detail.getRetryAfterMs()))
-                        .build();
-            case ERROR_CODE_NOT_LEADER,
-                    ERROR_CODE_UNAVAILABLE,
-                    ERROR_CODE_STORAGE_FULL,
-                    ERROR_CODE_NODE_FAILED,
-                    // The bytes were damaged in transit, and the sender still has the correct ones.
-                    ERROR_CODE_CHECKSUM_MISMATCH -> detail.setRetryable(true).build();
-            default -> detail.build();
-        };
     }
 
     /** Returns the gRPC status with which a call fails. */

@@ -16,18 +16,20 @@ import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.AccessControl;
+import io.walnut.node.security.Caller;
+import io.walnut.node.service.NodeService;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The client port of a node, with the log and cluster services, health checks and reflection. Thread-safe. */
@@ -38,7 +40,7 @@ public final class GrpcServer implements AutoCloseable {
     private final @Nullable ClientPort port;
 
     private final Server server;
-    private final LogService logService;
+    private final NodeService service;
     private final HealthStatusManager health = new HealthStatusManager();
     private final ExecutorService handlers = Executors.newVirtualThreadPerTaskExecutor();
 
@@ -51,38 +53,45 @@ public final class GrpcServer implements AutoCloseable {
 
     private GrpcServer(
             NodeConfig config,
-            NodeLogs logs,
+            NodeService service,
             NodeMetrics metrics,
-            AccessControl guard,
             @Nullable ClientPort port,
             @Nullable Cluster group) {
         this.port = port;
-        GrpcErrors errors =
-                new GrpcErrors(id -> group == null ? GroupLogs.clientAddress(config, id) : group.clientAddress(id));
-        Quotas quotas = new Quotas(config.quota(), metrics);
+        this.service = service;
+        GrpcErrors errors = new GrpcErrors(id -> group == null ? clientAddress(config, id) : group.clientAddress(id));
         boolean hasSockets = port != null;
-        this.logService = new LogService(logs, config, errors, quotas, metrics, hasSockets);
         ServerBuilder<?> transport = port == null
                 ? InProcessServerBuilder.forName(InProcessServerBuilder.generateName())
                 : port.builder(
                         new InetSocketAddress(config.bindHost(), config.ports().client()));
-        Stream.of(
-                        ServerInterceptors.intercept(logService, quotas),
-                        new ClusterService(logs).bindService(),
-                        health.getHealthService().bindService(),
-                        ProtoReflectionServiceV1.newInstance().bindService())
-                .forEach(service -> transport.addService(
-                        hasSockets ? AuthorizedCall.guard(service, guard.audit(), errors) : service));
+        List<BindableService> services = new ArrayList<>(List.of(
+                new LogService(service, errors, hasSockets),
+                new ClusterService(service, errors),
+                health.getHealthService(),
+                ProtoReflectionServiceV1.newInstance()));
         if (group != null) {
-            group.services(errors, metrics)
-                    .forEach(service ->
-                            transport.addService(AuthorizedCall.guard(service.bindService(), guard.audit(), errors)));
+            services.addAll(group.services(errors, metrics));
+        }
+        for (BindableService each : services) {
+            transport.addService(
+                    hasSockets
+                            ? AuthorizedCall.guard(each.bindService(), errors)
+                            : ServerInterceptors.intercept(
+                                    each, CallContexts.inProcess(Caller.inProcess(config.nodeId()))));
         }
         this.server = transport
                 .directExecutor()
                 .callExecutor(new CallThreads(hasSockets))
                 .build();
         serving(false);
+    }
+
+    private static Optional<String> clientAddress(NodeConfig config, String id) {
+        return config.peers().stream()
+                .filter(peer -> peer.id().equals(id))
+                .map(peer -> peer.client().toString())
+                .findFirst();
     }
 
     /** Streams of appends never block, and stay in the thread of their socket. Other calls get a virtual thread. */
@@ -109,23 +118,25 @@ public final class GrpcServer implements AutoCloseable {
      * @throws IOException if the port cannot be bound; the message names it
      */
     public static GrpcServer start(
-            NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, @Nullable Cluster group)
+            NodeConfig config, NodeService service, NodeMetrics metrics, AccessControl access, @Nullable Cluster group)
             throws IOException {
         // The JVM allows as much direct memory as heap, and the WAL and the peer port need some of it.
         long callBytes = Runtime.getRuntime().maxMemory() / 2;
         return started(new GrpcServer(
-                config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), group));
+                config, service, metrics, new ClientPort(config.security(), callBytes, access, metrics), group));
     }
 
-    static GrpcServer start(NodeConfig config, NodeLogs logs, NodeMetrics metrics, AccessControl guard, long callBytes)
+    static GrpcServer start(
+            NodeConfig config, NodeService service, NodeMetrics metrics, AccessControl access, long callBytes)
             throws IOException {
         return started(new GrpcServer(
-                config, logs, metrics, guard, new ClientPort(config.security(), callBytes, guard, metrics), null));
+                config, service, metrics, new ClientPort(config.security(), callBytes, access, metrics), null));
     }
 
     /** Starts a server without a port, which only {@link #inProcessClient} can reach. */
-    public static GrpcServer startInProcess(NodeConfig config, NodeLogs logs, NodeMetrics metrics) throws IOException {
-        return started(new GrpcServer(config, logs, metrics, AccessControl.plaintext(config.nodeId()), null, null));
+    public static GrpcServer startInProcess(NodeConfig config, NodeService service, NodeMetrics metrics)
+            throws IOException {
+        return started(new GrpcServer(config, service, metrics, null, null));
     }
 
     /** Returns a client of a server without a port. Closing the client runs {@code onClose}. */
@@ -135,14 +146,14 @@ public final class GrpcServer implements AutoCloseable {
                 () -> InProcessChannelBuilder.forAddress(address).disableRetry().build(), onClose);
     }
 
-    private static GrpcServer started(GrpcServer rpc) throws IOException {
+    private static GrpcServer started(GrpcServer grpc) throws IOException {
         try {
-            rpc.server.start();
+            grpc.server.start();
         } catch (IOException e) {
-            rpc.close();
+            grpc.close();
             throw e;
         }
-        return rpc;
+        return grpc;
     }
 
     /** Returns the port on which the server listens. */
@@ -161,7 +172,7 @@ public final class GrpcServer implements AutoCloseable {
     public void stop(Duration grace) throws InterruptedException {
         health.enterTerminalState();
         server.shutdown();
-        logService.close();
+        service.close();
         if (!server.awaitTermination(grace.toMillis(), TimeUnit.MILLISECONDS)) {
             server.shutdownNow();
         }
@@ -169,7 +180,7 @@ public final class GrpcServer implements AutoCloseable {
 
     @Override
     public void close() {
-        logService.close();
+        service.close();
         server.shutdownNow();
         if (port != null) {
             try {

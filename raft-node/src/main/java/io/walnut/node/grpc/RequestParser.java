@@ -8,6 +8,7 @@ import com.google.protobuf.WireFormat;
 import io.grpc.KnownLength;
 import io.grpc.MethodDescriptor;
 import io.grpc.StatusRuntimeException;
+import io.walnut.node.service.ServiceException;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import java.io.DataInputStream;
@@ -32,8 +33,8 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<RequestParse
     private static final int ENVELOPE_BYTES = 16 << 10;
 
     /** A request, or the reason why it is refused. */
-    record Parsed<Q>(@Nullable Q request, @Nullable RequestException refusal) {
-        Q get() throws RequestException {
+    record Parsed<Q>(@Nullable Q request, @Nullable ServiceException refusal) {
+        Q get() throws ServiceException {
             if (refusal != null) {
                 throw refusal;
             }
@@ -62,18 +63,18 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<RequestParse
     public Parsed<Q> parse(InputStream stream) {
         try {
             return new Parsed<>(request(read(stream)), null);
-        } catch (RequestException e) {
+        } catch (ServiceException e) {
             return new Parsed<>(null, e);
         } catch (StatusRuntimeException e) { // gRPC's limit for a message that it decompresses
             return new Parsed<>(null, tooLarge("more than " + mostBytes));
         } catch (IOException e) {
             return new Parsed<>(
                     null,
-                    RequestException.invalid("the request is malformed; expected the Protobuf message of this call"));
+                    ServiceException.invalid("the request is malformed; expected the Protobuf message of this call"));
         }
     }
 
-    private Q request(byte[] bytes) throws IOException, RequestException {
+    private Q request(byte[] bytes) throws IOException, ServiceException {
         OptionalLong replaced = OversizeFilter.replacedBytes(bytes);
         if (replaced.isPresent()) {
             throw tooLarge(Long.toString(replaced.getAsLong()));
@@ -88,7 +89,7 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<RequestParse
         if (request instanceof AppendRequest append) {
             int envelope = bytes.length - append.getBatch().getRecords().size();
             if (envelope > ENVELOPE_BYTES) {
-                throw RequestException.tooLarge("the request has " + envelope
+                throw ServiceException.tooLarge("the request has " + envelope
                         + " bytes besides its records; the limit for the other fields of an append is "
                         + ENVELOPE_BYTES + ": shorten them");
             }
@@ -96,14 +97,14 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<RequestParse
         return generated.getMessageClass().cast(request);
     }
 
-    private RequestException tooLarge(String bytes) {
+    private ServiceException tooLarge(String bytes) {
         String advice = switch (prototype) {
             case AppendRequest _ ->
                 ": send smaller batches, within limits.batch-size, of records within limits.record-size";
             case AppendAllRequest _ -> ": append less at once, within limits.entry-size";
             default -> ": shorten its fields";
         };
-        return RequestException.tooLarge(
+        return ServiceException.tooLarge(
                 "the request has " + bytes + " bytes; the message size limit of this call is " + mostBytes + advice);
     }
 
@@ -118,12 +119,12 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<RequestParse
 
     /** No request contains its own type, so the depth is bounded. */
     private static int count(CodedInputStream in, Descriptors.Descriptor type, int before)
-            throws IOException, RequestException {
+            throws IOException, ServiceException {
         int fields = before;
         for (int tag = in.readTag(); tag != 0; tag = in.readTag()) {
             int form = WireFormat.getTagWireType(tag);
             if (++fields > MOST_FIELDS) {
-                throw RequestException.tooLarge("the request is too large; a request may have at most " + MOST_FIELDS
+                throw ServiceException.tooLarge("the request is too large; a request may have at most " + MOST_FIELDS
                         + " fields in all: send less at once");
             }
             if (form == WireFormat.WIRETYPE_START_GROUP || form == WireFormat.WIRETYPE_END_GROUP) {

@@ -1,16 +1,15 @@
 /**
- * The gRPC services on a node's client port.
+ * The gRPC protocol on a node's client port. Start at {@link io.walnut.node.grpc.GrpcServer}.
  *
  * <pre>
- *   LogService     -- limits, checksum --> AppendBatcher          append, append stream
- *                  -- names -------------> LogLookup              asks the leader before reporting a log as missing
- *                  -- commands ----------> NodeLogs               create, seal, trim, delete
- *                  -- ReadSession -------> NodeLogs               read, tail: one virtual thread per call
- *   ClusterService ----------------------> NodeLogs               status
+ *   ClientPort, ClientConnection      sockets, and the limits for connections and their memory
+ *   AuthorizedCall, RequestParser     authenticate the caller, parse requests, and create the CallContext
+ *   LogService, ClusterService        translate between messages and the operations of NodeService
+ *   GrpcErrors                        translates a ServiceException into a status with an ErrorDetail
  * </pre>
  *
- * <p>Only this package depends on gRPC. It reaches the rest of the node through {@link io.walnut.node.grpc.NodeLogs}, and
- * {@link io.walnut.node.grpc.GrpcErrors} converts every failure into an {@code ErrorDetail}.
+ * <p>Only this package and {@code admin} below it depend on gRPC. The rules for logs, such as permissions, limits and quotas, are in
+ * {@code io.walnut.node.service}, and this package uses nothing below that layer.
  */
 @NullMarked
 package io.walnut.node.grpc;

@@ -27,6 +27,11 @@ record ApiRequest(HttpRequest request, String target, GatedConnection visitor, C
     }
 
     @Override
+    public String address() {
+        return visitor.address();
+    }
+
+    @Override
     public String refused(String call, AccessRefusedException reason) {
         return visitor.refused(call, reason);
     }

@@ -25,6 +25,20 @@ public final class Caller {
         this.untilMs = bearer.untilMs();
     }
 
+    /** Returns a caller inside the node's process. It may do everything, and the audit log does not record its changes. */
+    public static Caller inProcess(String nodeId) {
+        try {
+            return new Caller(AccessControl.plaintext(nodeId), Principal.ANYONE, null);
+        } catch (AccessRefusedException e) {
+            throw new AssertionError("only a token can be refused", e);
+        }
+    }
+
+    /** Returns the audit log that records the changes of this caller. */
+    public AuditLog auditLog() {
+        return guard.audit();
+    }
+
     public Principal who() {
         return who;
     }

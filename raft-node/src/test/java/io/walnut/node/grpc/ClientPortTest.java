@@ -21,6 +21,8 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.AccessControl;
+import io.walnut.node.service.Batches;
+import io.walnut.node.service.FakeLogs;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.CreateLogRequest;
@@ -84,7 +86,11 @@ class ClientPortTest {
                         "limits.connection-calls",
                         "" + CALLS));
         server = GrpcServer.start(
-                config, logs, metrics, AccessControl.start(config, metrics, InstantSource.system()), 8 << 20);
+                config,
+                logs.service(config, metrics),
+                metrics,
+                AccessControl.start(config, metrics, InstantSource.system()),
+                8 << 20);
         var channels = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .disableRetry()
@@ -285,8 +291,7 @@ class ClientPortTest {
                                 .build(),
                         (_, _) -> new ServerCall.Listener<>() {})
                 .build();
-        assertThatThrownBy(() -> AuthorizedCall.guard(
-                        service, AccessControl.plaintext("n1").audit(), new GrpcErrors(_ -> Optional.empty())))
+        assertThatThrownBy(() -> AuthorizedCall.guard(service, new GrpcErrors(_ -> Optional.empty())))
                 .hasMessageContaining("New/Call has no rule");
     }
 

@@ -13,6 +13,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.SecureCluster;
+import io.walnut.node.service.FakeLogs;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Map;
@@ -36,7 +37,12 @@ class ClientTokenTest {
                         files.config(1, Map.of("audit.file", "none")),
                         metrics,
                         () -> Instant.now().plusSeconds(aheadSeconds.get()));
-                var _ = GrpcServer.start(files.config(1, Map.of()), logs, metrics, guard, 1 << 20)) {
+                var _ = GrpcServer.start(
+                        files.config(1, Map.of()),
+                        logs.service(files.config(1, Map.of()), metrics),
+                        metrics,
+                        guard,
+                        1 << 20)) {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer secret");
             var health = HealthGrpc.newBlockingStub(files.channel(files.anonymous()))

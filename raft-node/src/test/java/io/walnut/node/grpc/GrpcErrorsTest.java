@@ -4,12 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
 import java.nio.charset.StandardCharsets;
+import java.util.EnumSet;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -42,7 +46,7 @@ class GrpcErrorsTest {
     void codeHasItsStatusAndItsConsequences(
             ErrorCode code, Status.Code status, boolean retryable, boolean mayHaveBeenApplied) {
         StatusRuntimeException failure =
-                errors.status(new CompletionException(RequestException.of(code, "what happened")));
+                errors.status(new CompletionException(ServiceException.of(GrpcErrors.codeOf(code), "what happened")));
 
         assertThat(failure.getStatus().getCode()).isEqualTo(status);
         assertThat(failure.getStatus().getDescription()).isEqualTo("what happened");
@@ -63,8 +67,17 @@ class GrpcErrorsTest {
     }
 
     @Test
-    void whoDoesNotLeadNamesTheLeaderAndItsAddress() {
-        ErrorDetail detail = errors.detail(errors.notLeader("n1", Optional.of("n2")));
+    void theServiceLayerAndTheProtocolHaveTheSameCodes() {
+        assertThat(Stream.of(Code.values())
+                        .map(code ->
+                                errors.detail(ServiceException.of(code, "")).getCode()))
+                .containsExactlyInAnyOrderElementsOf(
+                        EnumSet.complementOf(EnumSet.of(ErrorCode.ERROR_CODE_UNSPECIFIED, ErrorCode.UNRECOGNIZED)));
+    }
+
+    @Test
+    void aFollowerNamesTheLeaderAndItsAddress() {
+        ErrorDetail detail = errors.detail(ServiceException.notLeader("n1", Optional.of("n2")));
 
         assertThat(detail.getLeaderId()).isEqualTo("n2");
         assertThat(detail.getLeaderAddress()).isEqualTo("host2:7420");
@@ -72,7 +85,7 @@ class GrpcErrorsTest {
     }
 
     @Test
-    void whatNobodyExpectedMayHaveBeenApplied() {
+    void anUnexpectedFailureMayHaveBeenApplied() {
         ErrorDetail detail = errors.detail(new IllegalStateException("surprise"));
 
         assertThat(detail.getCode()).isEqualTo(ErrorCode.ERROR_CODE_INTERNAL);
@@ -83,7 +96,7 @@ class GrpcErrorsTest {
     @Test
     void anErrorThatQuotesAHugeRequestFitsIntoTheTrailersAndKeepsItsAdvice() {
         var failure = new GrpcErrors(_ -> Optional.empty())
-                .status(RequestException.refused("there is no member '" + "€".repeat(100_000) + "'; list them first"));
+                .status(ServiceException.refused("there is no member '" + "€".repeat(100_000) + "'; list them first"));
 
         String message = Objects.requireNonNull(failure.getStatus().getDescription());
         assertThat(message).startsWith("there is no member '€").endsWith("€'; list them first");

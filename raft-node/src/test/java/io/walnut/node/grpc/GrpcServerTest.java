@@ -17,6 +17,8 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.AccessControl;
+import io.walnut.node.service.Batches;
+import io.walnut.node.service.FakeLogs;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendStreamResponse;
@@ -84,7 +86,7 @@ class GrpcServerTest {
                         "raft.election-timeout", "100ms",
                         "limits.record-size", "16KiB"));
         metrics = new NodeMetrics();
-        server = GrpcServer.start(config, logs, metrics, AccessControl.plaintext("n1"), null);
+        server = GrpcServer.start(config, logs.service(config, metrics), metrics, AccessControl.plaintext("n1"), null);
         channel = NettyChannelBuilder.forAddress("127.0.0.1", server.port())
                 .usePlaintext()
                 .build();
@@ -278,7 +280,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void whoDoesNotLeadSendsToTheLeader() {
+    void aFollowerRedirectsToTheLeader() {
         logs.setLeader(false);
 
         assertFails(ErrorCode.ERROR_CODE_NOT_LEADER, "not the leader; n2 is", () -> stub.append(append("v")));

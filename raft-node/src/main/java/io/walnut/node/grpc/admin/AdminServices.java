@@ -1,7 +1,6 @@
 package io.walnut.node.grpc.admin;
 
 import io.grpc.BindableService;
-import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.GrpcServer;
@@ -10,7 +9,6 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.support.NodeReport;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 
 /** Lists the services for operators. Their handlers run in virtual threads and may block. */
 public record AdminServices(RaftGroupNode group, NodeConfig config) implements GrpcServer.Cluster {
@@ -28,21 +26,5 @@ public record AdminServices(RaftGroupNode group, NodeConfig config) implements G
                 new MemberService(group, errors),
                 new StorageService(group, errors),
                 new SupportService(new NodeReport(config, metrics), errors));
-    }
-
-    /** Ends a unary call with the result of the handler, or with its failure. */
-    static <A> void answer(GrpcErrors errors, StreamObserver<A> client, Callable<A> handler) {
-        A answer;
-        try {
-            answer = handler.call();
-        } catch (Exception e) {
-            if (e instanceof InterruptedException) {
-                Thread.currentThread().interrupt();
-            }
-            client.onError(errors.status(e));
-            return;
-        }
-        client.onNext(answer);
-        client.onCompleted();
     }
 }

@@ -2,9 +2,9 @@ package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.Alarm;
+import io.walnut.node.service.ServiceException;
 import io.walnut.protocol.admin.v1.AlarmInfo;
 import io.walnut.protocol.admin.v1.AlarmList;
 import io.walnut.protocol.admin.v1.AlarmServiceGrpc;
@@ -25,17 +25,17 @@ final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
 
     @Override
     public void listAlarms(ListAlarmsRequest request, StreamObserver<AlarmList> client) {
-        AdminServices.answer(errors, client, this::list);
+        errors.answer(client, this::list);
     }
 
     @Override
     public void clearAlarm(ClearAlarmRequest request, StreamObserver<AlarmList> client) {
-        AdminServices.answer(errors, client, () -> {
+        errors.answer(client, () -> {
             Alarm.Kind kind = Alarm.Kind.named(request.getKind())
-                    .orElseThrow(() -> RequestException.invalid("found the alarm '" + Printable.of(request.getKind())
+                    .orElseThrow(() -> ServiceException.invalid("found the alarm '" + Printable.of(request.getKind())
                             + "', expected one of " + List.of(Alarm.Kind.values())));
             if (!group.isReadyLeader()) {
-                throw errors.notLeader(group.status().nodeId(), group.leader());
+                throw ServiceException.notLeader(group.status().nodeId(), group.leader());
             }
             group.alarms().board().clear(request.getNodeId(), kind);
             return list();

@@ -2,14 +2,14 @@ package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.read.RecordHash;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.admin.v1.HashPosition;
 import io.walnut.protocol.admin.v1.HashRequest;
 import io.walnut.protocol.admin.v1.HashResponse;
 import io.walnut.protocol.admin.v1.HashServiceGrpc;
-import io.walnut.protocol.v1.ErrorCode;
 import java.io.IOException;
 import java.util.concurrent.ExecutionException;
 
@@ -27,10 +27,10 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
 
     @Override
     public void hash(HashRequest request, StreamObserver<HashResponse> client) {
-        AdminServices.answer(errors, client, () -> hashOf(request));
+        errors.answer(client, () -> hashOf(request));
     }
 
-    private HashResponse hashOf(HashRequest request) throws RequestException, ExecutionException, InterruptedException {
+    private HashResponse hashOf(HashRequest request) throws ServiceException, ExecutionException, InterruptedException {
         long applied = group.readBarrier().get(); // the barrier limits the time
         long index = request.hasIndex() ? request.getIndex() : applied;
         try {
@@ -50,7 +50,7 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
                     .setLow(sum.low())
                     .build();
         } catch (IOException e) {
-            throw RequestException.of(ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH, String.valueOf(e.getMessage()));
+            throw ServiceException.of(Code.CHECKSUM_MISMATCH, String.valueOf(e.getMessage()));
         }
     }
 

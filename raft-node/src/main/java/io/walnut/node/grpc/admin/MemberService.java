@@ -4,12 +4,12 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.client.HostPort;
 import io.walnut.node.config.PeerConfig;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.members.ChangeRefusedException;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.service.ServiceException;
 import io.walnut.protocol.admin.v1.AddMemberRequest;
 import io.walnut.protocol.admin.v1.ListMembersRequest;
 import io.walnut.protocol.admin.v1.MemberRequest;
@@ -27,7 +27,7 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
     private final GrpcErrors errors;
 
     private interface Order {
-        List<Member> run() throws RequestException, ChangeRefusedException, SubmitException, InterruptedException;
+        List<Member> run() throws ServiceException, ChangeRefusedException, SubmitException, InterruptedException;
     }
 
     MemberService(RaftGroupNode group, GrpcErrors errors) {
@@ -66,7 +66,7 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
         answer(client, () -> orders.transferLeader(idOrEmpty(request.getId()), request.getAwayFrom()));
     }
 
-    private static Member parse(AddMemberRequest request) throws RequestException {
+    private static Member parse(AddMemberRequest request) throws ServiceException {
         return new Member(
                 id(request.getId()),
                 address("peer", request.getPeerAddress()),
@@ -76,37 +76,37 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
                 true);
     }
 
-    private static String idOrEmpty(String text) throws RequestException {
+    private static String idOrEmpty(String text) throws ServiceException {
         return text.isEmpty() ? text : id(text);
     }
 
-    private static String id(String text) throws RequestException {
+    private static String id(String text) throws ServiceException {
         try {
             return PeerConfig.checkId(text);
         } catch (IllegalArgumentException e) {
-            throw RequestException.invalid("the id of the member is malformed: " + e.getMessage());
+            throw ServiceException.invalid("the id of the member is malformed: " + e.getMessage());
         }
     }
 
-    private static String address(String kind, String text) throws RequestException {
+    private static String address(String kind, String text) throws ServiceException {
         if (text.length() > LONGEST_ADDRESS) {
-            throw RequestException.invalid(
+            throw ServiceException.invalid(
                     "the " + kind + " address has " + text.length() + " characters; expected host:port");
         }
         try {
             return HostPort.parse(text).toString();
         } catch (IllegalArgumentException e) {
-            throw RequestException.invalid(kind + " address '" + text + "': " + e.getMessage());
+            throw ServiceException.invalid(kind + " address '" + text + "': " + e.getMessage());
         }
     }
 
     private void answer(StreamObserver<MembersResponse> client, Order order) {
-        AdminServices.answer(errors, client, () -> {
+        errors.answer(client, () -> {
             List<Member> members;
             try {
                 members = order.run();
             } catch (ChangeRefusedException e) {
-                throw RequestException.refused(String.valueOf(e.getMessage()));
+                throw ServiceException.refused(String.valueOf(e.getMessage()));
             }
             MembersResponse.Builder response = MembersResponse.newBuilder().setLeaderId(nodeId);
             for (Member member : members) {

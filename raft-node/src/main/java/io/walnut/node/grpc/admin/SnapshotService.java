@@ -4,10 +4,11 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotFile;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.admin.v1.HeldFile;
 import io.walnut.protocol.admin.v1.HoldSnapshotRequest;
 import io.walnut.protocol.admin.v1.HoldSnapshotResponse;
@@ -18,7 +19,6 @@ import io.walnut.protocol.admin.v1.ReleaseSnapshotResponse;
 import io.walnut.protocol.admin.v1.SnapshotServiceGrpc;
 import io.walnut.protocol.admin.v1.TakeSnapshotRequest;
 import io.walnut.protocol.admin.v1.TakeSnapshotResponse;
-import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.util.concurrent.Callable;
@@ -79,7 +79,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
             HeldSnapshots.Held held = group.snapshots()
                     .held()
                     .use(request.getHold())
-                    .orElseThrow(() -> RequestException.refused(
+                    .orElseThrow(() -> ServiceException.refused(
                             "node " + config.nodeId() + " no longer holds this snapshot; begin again"));
             int file = request.getFile();
             long position = request.getPosition();
@@ -87,7 +87,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
                     || file >= held.files().size()
                     || position < 0
                     || position > held.files().get(file).bytes()) {
-                throw RequestException.invalid("the snapshot has no byte " + position + " in file " + file);
+                throw ServiceException.invalid("the snapshot has no byte " + position + " in file " + file);
             }
             return ReadSnapshotResponse.newBuilder()
                     .setData(UnsafeByteOperations.unsafeWrap(held.read(file, position)))
@@ -107,15 +107,14 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     }
 
     private <A> void answer(StreamObserver<A> client, Callable<A> handler) {
-        AdminServices.answer(errors, client, () -> {
+        errors.answer(client, () -> {
             try {
                 return handler.call();
             } catch (WalCorruptException e) {
-                throw RequestException.of(
-                        ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH,
-                        "node " + config.nodeId() + " is damaged: " + e.getMessage());
+                throw ServiceException.of(
+                        Code.CHECKSUM_MISMATCH, "node " + config.nodeId() + " is damaged: " + e.getMessage());
             } catch (IOException e) {
-                throw RequestException.refused(
+                throw ServiceException.refused(
                         "node " + config.nodeId() + " has no snapshot to give: " + e.getMessage());
             }
         });

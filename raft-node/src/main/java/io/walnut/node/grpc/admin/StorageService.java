@@ -2,9 +2,9 @@ package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.grpc.RequestException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.repair.StorageMaintenance;
+import io.walnut.node.service.ServiceException;
 import io.walnut.protocol.admin.v1.AcceptLossRequest;
 import io.walnut.protocol.admin.v1.DamagedPlace;
 import io.walnut.protocol.admin.v1.StorageReport;
@@ -25,7 +25,7 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
 
     @Override
     public void getStorage(StorageRequest request, StreamObserver<StorageReport> client) {
-        AdminServices.answer(errors, client, () -> {
+        errors.answer(client, () -> {
             StorageReport.Builder report = report();
             for (StorageMaintenance.Place place : group.storage().places()) {
                 report.addPlacesBuilder()
@@ -42,24 +42,24 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
 
     @Override
     public void scrub(StorageRequest request, StreamObserver<StorageReport> client) {
-        AdminServices.answer(errors, client, () -> begin(group.storage()::scrub));
+        errors.answer(client, () -> begin(group.storage()::scrub));
     }
 
     @Override
     public void clean(StorageRequest request, StreamObserver<StorageReport> client) {
-        AdminServices.answer(errors, client, () -> begin(group.storage()::clean));
+        errors.answer(client, () -> begin(group.storage()::clean));
     }
 
     @Override
     public void acceptLoss(AcceptLossRequest request, StreamObserver<StorageReport> client) {
-        AdminServices.answer(errors, client, () -> {
+        errors.answer(client, () -> {
             var entries = new OffsetRanges.Builder();
             try {
                 request.getPlacesList().stream()
                         .sorted(Comparator.comparingLong(DamagedPlace::getFromIndex))
                         .forEach(place -> entries.add(place.getFromIndex(), place.getToIndex()));
             } catch (IllegalArgumentException e) {
-                throw RequestException.invalid(e.getMessage() + "; expected the places of a report");
+                throw ServiceException.invalid(e.getMessage() + "; expected the places of a report");
             }
             return begin(() -> group.storage().acceptLoss(entries.build()));
         });

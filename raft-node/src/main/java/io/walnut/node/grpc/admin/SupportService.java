@@ -2,7 +2,7 @@ package io.walnut.node.grpc.admin;
 
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
-import io.walnut.node.grpc.RequestException;
+import io.walnut.node.service.ServiceException;
 import io.walnut.node.support.LogControl;
 import io.walnut.node.support.NodeReport;
 import io.walnut.protocol.admin.v1.LogLevelInfo;
@@ -33,26 +33,25 @@ final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
 
     @Override
     public void getReport(ReportRequest request, StreamObserver<ReportResponse> client) {
-        AdminServices.answer(
-                errors,
+        errors.answer(
                 client,
                 () -> ReportResponse.newBuilder().putAllFiles(report.files()).build());
     }
 
     @Override
     public void getLogLevels(LogLevelsRequest request, StreamObserver<LogLevelList> client) {
-        AdminServices.answer(errors, client, this::list);
+        errors.answer(client, this::list);
     }
 
     @Override
     public void setLogLevel(SetLogLevelRequest request, StreamObserver<LogLevelList> client) {
-        AdminServices.answer(errors, client, () -> {
+        errors.answer(client, () -> {
             try {
                 logging.orElseThrow(() -> new IllegalArgumentException(
                                 "this node is embedded in a service; change the level in its logging configuration"))
                         .setLevel(request.getLogger(), request.getLevel(), Duration.ofMillis(request.getDurationMs()));
             } catch (IllegalArgumentException e) {
-                throw RequestException.invalid(String.valueOf(e.getMessage()));
+                throw ServiceException.invalid(String.valueOf(e.getMessage()));
             }
             return list();
         });
@@ -60,8 +59,7 @@ final class SupportService extends SupportServiceGrpc.SupportServiceImplBase {
 
     @Override
     public void ping(PingRequest request, StreamObserver<PingResponse> client) {
-        AdminServices.answer(
-                errors,
+        errors.answer(
                 client,
                 () -> PingResponse.newBuilder()
                         .setTimeUs(ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()))

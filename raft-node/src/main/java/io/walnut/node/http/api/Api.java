@@ -6,20 +6,22 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.node.config.ConsoleConfig;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.grpc.NodeLogs;
 import io.walnut.node.http.api.ApiException.Code;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.MemberReports;
-import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.security.Permission;
 import io.walnut.node.security.Principal;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.cluster.ClusterOperations;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
@@ -37,48 +39,49 @@ public final class Api {
     static final int MOST_AT_ONCE = 4;
 
     private static final Logger LOG = LoggerFactory.getLogger(Api.class);
-    private static final Duration PATIENCE = Duration.ofSeconds(5);
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     private final Map<String, Entry> routes = new LinkedHashMap<>();
     private final Origins origins;
     private final boolean showsLogs;
-    private final Duration patience;
+    private final Duration timeout;
 
-    private record Entry(Route route, Semaphore places) {}
+    private record Entry(Route route, Semaphore slots) {}
 
     /** An HTTP status and a JSON object. */
     public record Response(int status, String json) {}
 
-    Api(List<Route> given, Origins origins, boolean showsLogs, Duration patience) {
+    Api(List<Route> given, Origins origins, boolean showsLogs, Duration timeout) {
         this.origins = origins;
         this.showsLogs = showsLogs;
-        this.patience = patience;
+        this.timeout = timeout;
         Stream.concat(Stream.of(new Route("session", Rule.OPEN, List.of(), Api::session)), given.stream())
                 .forEach(route -> routes.put(ROOT + route.path(), new Entry(route, new Semaphore(MOST_AT_ONCE, true))));
     }
 
     /** Returns the API of a running node, which from now on also answers the other members' requests for its report. */
-    public static Api of(
-            NodeConfig config, RaftGroupNode group, NodeLogs logs, NodeMetrics metrics, MemberReports reports) {
+    public static Api of(NodeConfig config, NodeService service, ClusterOperations cluster, NodeMetrics metrics) {
         ConsoleConfig console = config.console();
         int httpPort =
                 console.shows() == ConsoleConfig.Shows.NONE ? 0 : config.ports().http();
-        StatusPoll survey =
-                new StatusPoll(config, group, reports, () -> MemberStatusReport.of(logs, metrics, httpPort));
+        StatusPoll poll = new StatusPoll(
+                config, cluster, () -> MemberStatusReport.of(cluster.unfilteredStatus(), metrics, httpPort));
         return new Api(
-                Stream.concat(new ClusterRoutes(config, group, survey).all(), new LogRoutes(logs).all())
+                Stream.concat(
+                                new ClusterRoutes(config, cluster, poll).all(),
+                                new LogRoutes(service.logs(), service.reads()).all())
                         .toList(),
                 new Origins(
                         config.security().tls().isPresent(),
                         host -> console.hosts().contains(host)
                                 || host.equalsIgnoreCase(config.bindHost())
-                                || isHostOfMember(host, group)),
+                                || isHostOfMember(host, cluster)),
                 console.shows() == ConsoleConfig.Shows.ALL,
-                PATIENCE);
+                TIMEOUT);
     }
 
-    private static boolean isHostOfMember(String host, RaftGroupNode group) {
-        return group.members().stream()
+    private static boolean isHostOfMember(String host, ClusterOperations cluster) {
+        return cluster.members().stream()
                 .flatMap(member -> Stream.of(member.clientAddress(), member.peerAddress()))
                 .anyMatch(address -> address.regionMatches(true, 0, host + ":", 0, host.length() + 1));
     }
@@ -91,8 +94,8 @@ public final class Api {
             Entry entry = find(request.method(), target[0]);
             Route route = entry.route();
             Query query = Query.parse(target.length == 2 ? target[1] : "", route.parameters());
-            Caller caller = admit(request, route, query);
-            return new Response(200, run(entry, new Route.Call(caller, query, showsLogs), request.closed()));
+            CallContext context = admit(request, route, query);
+            return new Response(200, run(entry, new Route.Call(context, query, showsLogs), request.closed()));
         } catch (ApiException e) {
             return error(e.code, String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
@@ -116,39 +119,43 @@ public final class Api {
         return entry;
     }
 
-    private Caller admit(Request request, Route route, Query query) throws ApiException {
-        Caller caller;
+    private CallContext admit(Request request, Route route, Query query) throws ApiException {
+        String name = "GET " + ROOT + route.path();
+        CallContext context;
         try {
-            caller = request.caller();
-            route.rule().check(caller, query);
+            context = new CallContext(
+                    name, request.caller(), request, OptionalLong.of(System.nanoTime() + timeout.toNanos()));
+            route.rule().check(context, query);
         } catch (AccessRefusedException e) {
-            Code code = e.who().isPresent() ? Code.PERMISSION_DENIED : Code.UNAUTHENTICATED;
-            throw new ApiException(
-                    e.isTemporary() ? Code.UNAVAILABLE : code, request.refused("GET " + ROOT + route.path(), e));
+            throw ApiException.of(ServiceException.accessRefused(e, request.refused(name, e)));
+        } catch (ServiceException e) {
+            throw ApiException.of(e);
         }
         if (route.rule().isAboutLogs() && !showsLogs) {
             throw new ApiException(
                     Code.TURNED_OFF, "this node shows no logs at its HTTP port; to show them, set http.console to all");
         }
-        return caller;
+        return context;
     }
 
-    /** A request keeps its place until its handler has ended and its response has left, which bounds threads and memory. */
+    /** A request keeps its slot until its handler has ended and its response has left, which bounds threads and memory. */
     private String run(Entry entry, Route.Call call, CompletableFuture<?> closed)
             throws ApiException, InterruptedException {
-        long deadline = System.nanoTime() + patience.toNanos();
-        if (!entry.places().tryAcquire(patience.toNanos() / 2, TimeUnit.NANOSECONDS)) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        if (!entry.slots().tryAcquire(timeout.toNanos() / 2, TimeUnit.NANOSECONDS)) {
             throw new ApiException(
                     Code.OVERLOADED, "this node is busy with " + MOST_AT_ONCE + " requests of this kind; try again");
         }
         CompletableFuture<String> work = new CompletableFuture<>();
         var _ = CompletableFuture.allOf(work, closed)
-                .whenComplete((_, _) -> entry.places().release());
+                .whenComplete((_, _) -> entry.slots().release());
         Thread.ofVirtual().name("api").start(() -> {
             try {
                 ObjectNode answer = JsonNodeFactory.instance.objectNode();
                 entry.route().handler().answer(call, answer);
                 work.complete(answer.toString());
+            } catch (ServiceException e) {
+                work.completeExceptionally(ApiException.of(e));
             } catch (ApiException | IOException | InterruptedException | RuntimeException | Error e) {
                 work.completeExceptionally(e);
             }
@@ -158,13 +165,13 @@ public final class Api {
         } catch (TimeoutException e) {
             throw new ApiException(
                     Code.UNAVAILABLE,
-                    "this node found no answer within " + patience.toSeconds() + " s; check its disk, or ask another");
+                    "this node found no answer within " + timeout.toSeconds() + " s; check its disk, or ask another");
         } catch (ExecutionException e) {
             if (e.getCause() instanceof ApiException refusal) {
                 throw refusal;
             }
             LOG.warn("cannot answer {}{}", ROOT, entry.route().path(), e.getCause());
-            throw new ApiException(Code.INTERNAL, "internal error; see the log of this node");
+            throw ApiException.internal();
         }
     }
 
@@ -177,7 +184,8 @@ public final class Api {
 
     /** Tells a page what it may ask for, so that it does not fill the audit log with refusals. */
     private static void session(Route.Call call, ObjectNode answer) {
-        Caller caller = call.caller();
+        CallContext context = call.context();
+        Caller caller = context.caller();
         answer.put(
                         "who",
                         caller.who().equals(Principal.ANYONE)
@@ -185,9 +193,9 @@ public final class Api {
                                 : caller.who().toString())
                 .put("shows_logs", call.seesLogs())
                 .putObject("may")
-                .put("status", caller.may(Permission.STATUS, ""))
-                .put("metrics", caller.may(Permission.METRICS, ""))
-                .put("admin", caller.may(Permission.ADMIN, ""))
-                .put("logs", !caller.visible("").isEmpty());
+                .put("status", context.may(ServiceOperation.STATUS, ""))
+                .put("metrics", context.may(ServiceOperation.METRICS, ""))
+                .put("admin", context.may(ServiceOperation.INSPECT_CLUSTER, ""))
+                .put("logs", context.may(ServiceOperation.LIST, ""));
     }
 }

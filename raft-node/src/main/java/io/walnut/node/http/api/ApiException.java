@@ -1,5 +1,6 @@
 package io.walnut.node.http.api;
 
+import io.walnut.node.service.ServiceException;
 import io.walnut.text.Printable;
 import java.util.Locale;
 
@@ -38,6 +39,24 @@ final class ApiException extends Exception {
     ApiException(Code code, String message) {
         super(message, null, false, false);
         this.code = code;
+    }
+
+    /** Translates a failure of the service layer. */
+    static ApiException of(ServiceException failure) {
+        String message = String.valueOf(failure.getMessage());
+        return switch (failure.code()) {
+            case INVALID_ARGUMENT -> invalid(message);
+            case UNAUTHENTICATED -> new ApiException(Code.UNAUTHENTICATED, message);
+            case PERMISSION_DENIED -> new ApiException(Code.PERMISSION_DENIED, message);
+            case OVERLOADED -> new ApiException(Code.OVERLOADED, message);
+            case INTERNAL -> internal();
+            // Such as damage, or a trim or deletion during a read.
+            default -> new ApiException(Code.UNAVAILABLE, message);
+        };
+    }
+
+    static ApiException internal() {
+        return new ApiException(Code.INTERNAL, "internal error; see the log of this node");
     }
 
     static ApiException invalid(String message) {

@@ -11,20 +11,17 @@ import io.walnut.node.explain.ClusterView;
 import io.walnut.node.explain.Plans;
 import io.walnut.node.explain.Questions;
 import io.walnut.node.http.api.Route.Call;
-import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.SegmentMap;
-import io.walnut.node.raft.health.Alarm;
-import io.walnut.node.raft.members.Member;
-import io.walnut.node.security.Permission;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.cluster.ClusterOperations;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
 /** The routes about the cluster and this node. None of them needs a leader. */
-record ClusterRoutes(NodeConfig config, RaftGroupNode group, StatusPoll survey) {
+record ClusterRoutes(NodeConfig config, ClusterOperations cluster, StatusPoll poll) {
     private static final int MOST_PIECES = 120;
     private static final Duration BETWEEN_VIEWS = Duration.ofSeconds(1);
 
@@ -32,7 +29,7 @@ record ClusterRoutes(NodeConfig config, RaftGroupNode group, StatusPoll survey) 
         List<String> none = List.of();
         List<String> node = List.of("node");
         return Stream.of(
-                new Route("cluster", Rule.STATUS, none, this::cluster),
+                new Route("cluster", Rule.STATUS, none, this::overview),
                 new Route("traffic", Rule.METRICS, none, this::traffic),
                 new Route("alarms", Rule.ADMIN, none, this::alarms),
                 new Route("segments", Rule.ADMIN, none, this::segments),
@@ -47,8 +44,8 @@ record ClusterRoutes(NodeConfig config, RaftGroupNode group, StatusPoll survey) 
                         (call, answer) -> put(Plans.recovery(view(call), later(call)), answer)));
     }
 
-    private void cluster(Call call, ObjectNode answer) throws IOException, InterruptedException {
-        StatusPoll.Round round = survey.take();
+    private void overview(Call call, ObjectNode answer) throws IOException, InterruptedException {
+        StatusPoll.Round round = poll.take();
         ClusterView view = round.view(_ -> false);
         Answer leadership = Questions.whyNoLeader(view);
         Optional<ClusterStatus> leader = view.leader().filter(_ -> leadership.ok());
@@ -60,10 +57,10 @@ record ClusterRoutes(NodeConfig config, RaftGroupNode group, StatusPoll survey) 
                 .put("majority", view.majority());
         put(leadership, answer.putObject("leadership"));
         ArrayNode members = answer.putArray("members");
-        for (Member member : group.members()) {
+        for (ClusterOperations.MemberEntry member : cluster.members()) {
             ObjectNode json = members.addObject()
                     .put("id", member.id())
-                    .put("state", member.state().text())
+                    .put("state", member.state())
                     .put("client_address", member.clientAddress())
                     .put("peer_address", member.peerAddress());
             ClusterStatus status = view.answers().get(member.id());
@@ -94,35 +91,33 @@ record ClusterRoutes(NodeConfig config, RaftGroupNode group, StatusPoll survey) 
 
     private void traffic(Call call, ObjectNode answer) throws InterruptedException {
         ObjectNode members = answer.putObject("members");
-        survey.take().reports().forEach((id, report) -> members.set(id, report.traffic()));
+        poll.take().reports().forEach((id, report) -> members.set(id, report.traffic()));
     }
 
-    private void alarms(Call call, ObjectNode answer) {
+    private void alarms(Call call, ObjectNode answer) throws ServiceException {
         ArrayNode alarms = answer.putArray("alarms");
-        for (Alarm alarm : group.alarms().board().all()) {
+        for (ClusterOperations.AlarmEntry alarm : cluster.alarms(call.context())) {
             alarms.addObject()
                     .put("node", alarm.node())
-                    .put("kind", alarm.kind().toString())
+                    .put("kind", alarm.kind())
                     .put("since_ms", alarm.sinceMs())
                     .put("cleared", alarm.cleared())
-                    .put("advice", alarm.kind().advice());
+                    .put("advice", alarm.advice());
         }
     }
 
-    private void segments(Call call, ObjectNode answer) throws ApiException {
-        SegmentMap map = SegmentMap.of(group)
-                .orElseThrow(() -> new ApiException(ApiException.Code.UNAVAILABLE, "this node has no open WAL"))
-                .condensed(MOST_PIECES);
+    private void segments(Call call, ObjectNode answer) throws ServiceException {
+        ClusterOperations.WalLayout map = cluster.segments(call.context(), MOST_PIECES);
         ArrayNode pieces = answer.put("node", config.nodeId())
                 .put("segment_bytes", config.segmentBytes())
                 .put("start_lsn", map.startLsn())
                 .put("needed_lsn", map.neededLsn())
-                .put("snapshot_index", Math.max(0, group.latestSnapshot()))
+                .put("snapshot_index", map.snapshotIndex())
                 .put("end_lsn", map.endLsn())
                 .putArray("segments");
-        for (SegmentMap.Piece piece : map.pieces()) {
+        for (ClusterOperations.SegmentRun piece : map.runs()) {
             pieces.addObject()
-                    .put("kind", piece.kind().name().toLowerCase(Locale.ROOT))
+                    .put("kind", piece.kind())
                     .put("from_lsn", piece.fromLsn())
                     .put("to_lsn", piece.toLsn())
                     .put("bytes", piece.bytes())
@@ -173,7 +168,7 @@ record ClusterRoutes(NodeConfig config, RaftGroupNode group, StatusPoll survey) 
     }
 
     private ClusterView view(Call call) throws IOException, InterruptedException {
-        return survey.take().view(log -> call.seesLogs() && call.caller().may(Permission.DESCRIBE, log));
+        return poll.take().view(log -> call.seesLogs() && call.context().may(ServiceOperation.DESCRIBE, log));
     }
 
     private ClusterView later(Call call) throws IOException, InterruptedException {

@@ -5,23 +5,24 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.client.ClusterStatus;
-import io.walnut.node.grpc.NodeLogs;
-import io.walnut.node.grpc.StatusBytes;
+import io.walnut.node.grpc.StatusMessages;
 import io.walnut.node.metrics.DurationHistogram;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.service.NodeStatus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.function.Predicate;
 
-/** What a member says about itself when it is surveyed. Other versions read it, so add fields and change none. */
+/** What a member reports about itself when it is polled. Other versions read it, so add fields and change none. */
 record MemberStatusReport(JsonNode json) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /** @param httpPort 0 if the member has no console */
-    static MemberStatusReport of(NodeLogs logs, NodeMetrics metrics, int httpPort) {
-        ObjectNode json =
-                JSON.createObjectNode().put("status", StatusBytes.of(logs)).put("http_port", httpPort);
+    static MemberStatusReport of(NodeStatus status, NodeMetrics metrics, int httpPort) {
+        ObjectNode json = JSON.createObjectNode()
+                .put("status", StatusMessages.encode(status))
+                .put("http_port", httpPort);
         ObjectNode traffic = json.putObject("traffic")
                 .put("time_ms", System.currentTimeMillis())
                 .put("appended_records", metrics.appendedRecords.getCount())
@@ -50,7 +51,7 @@ record MemberStatusReport(JsonNode json) {
         if (bytes == null) {
             throw new IOException("its report has no status");
         }
-        return StatusBytes.parse(bytes, visible);
+        return StatusMessages.parse(bytes, visible);
     }
 
     int httpPort() {

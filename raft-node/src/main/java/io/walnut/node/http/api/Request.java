@@ -2,11 +2,12 @@ package io.walnut.node.http.api;
 
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
+import io.walnut.node.service.CallContext;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** What the API needs to know of an HTTP request and its connection. */
-public interface Request {
+public interface Request extends CallContext.Source {
     String method();
 
     /** Returns the path and the query, as they were sent. */
@@ -17,8 +18,10 @@ public interface Request {
 
     Caller caller() throws AccessRefusedException;
 
-    /** Records a refusal, and returns the message for the caller. */
-    String refused(String call, AccessRefusedException reason);
+    @Override
+    default @Nullable String clientId() {
+        return header("Walnut-Client-Id");
+    }
 
     /** Completes when the connection is closed, and the response therefore takes no more memory. */
     CompletableFuture<?> closed();

@@ -1,7 +1,8 @@
 package io.walnut.node.http.api;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.walnut.node.security.Caller;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException;
 import java.io.IOException;
 import java.util.List;
 
@@ -15,9 +16,10 @@ record Route(String path, Rule rule, List<String> parameters, Handler handler) {
     /** Fills in the answer for a caller that has passed the rule. May block. */
     @FunctionalInterface
     interface Handler {
-        void answer(Call call, ObjectNode answer) throws ApiException, IOException, InterruptedException;
+        void answer(Call call, ObjectNode answer)
+                throws ApiException, ServiceException, IOException, InterruptedException;
     }
 
     /** @param seesLogs whether this node shows anything about logs at its HTTP port */
-    record Call(Caller caller, Query query, boolean seesLogs) {}
+    record Call(CallContext context, Query query, boolean seesLogs) {}
 }

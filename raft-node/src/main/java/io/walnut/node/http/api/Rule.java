@@ -1,25 +1,31 @@
 package io.walnut.node.http.api;
 
-import io.walnut.node.security.AccessRefusedException;
-import io.walnut.node.security.Caller;
-import io.walnut.node.security.Permission;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import org.jspecify.annotations.Nullable;
 
-/** The rights that a route needs, which are those of the matching gRPC call. */
+/**
+ * The operation for which a request is authorized before its route runs. The service layer checks permissions again, but this way a
+ * request that it will refuse does not occupy one of the route's few slots.
+ */
 enum Rule {
     /** Needs no credentials, but wrong ones are refused. */
-    OPEN,
-    /** Like {@code Status}. */
-    STATUS,
-    /** Like {@code /metrics}. */
-    METRICS,
-    /** Like the calls for operators. */
-    ADMIN,
-    /** Like {@code ListLogs}. The route must leave out the logs that the caller may not see. */
-    SOME_LOG,
-    /** Like {@code DescribeLog}, for the parameter {@code log}. */
-    DESCRIBE_LOG,
-    /** Like {@code Read}, for the parameter {@code log}. */
-    READ_LOG;
+    OPEN(null),
+    STATUS(ServiceOperation.STATUS),
+    METRICS(ServiceOperation.METRICS),
+    ADMIN(ServiceOperation.INSPECT_CLUSTER),
+    SOME_LOG(ServiceOperation.LIST),
+    /** For the parameter {@code log}. */
+    DESCRIBE_LOG(ServiceOperation.DESCRIBE),
+    /** For the parameter {@code log}. */
+    READ_LOG(ServiceOperation.READ);
+
+    private final @Nullable ServiceOperation operation;
+
+    Rule(@Nullable ServiceOperation operation) {
+        this.operation = operation;
+    }
 
     boolean isAboutLogs() {
         return switch (this) {
@@ -28,21 +34,9 @@ enum Rule {
         };
     }
 
-    void check(Caller caller, Query query) throws AccessRefusedException {
-        Check check = switch (this) {
-            case OPEN -> () -> {};
-            case STATUS -> () -> caller.require(Permission.STATUS, "");
-            case METRICS -> () -> caller.require(Permission.METRICS, "");
-            case ADMIN -> () -> caller.require(Permission.ADMIN, "");
-            case SOME_LOG -> caller::requireSomeLog;
-            case DESCRIBE_LOG -> () -> caller.require(Permission.DESCRIBE, query.text("log"));
-            case READ_LOG -> () -> caller.require(Permission.READ, query.text("log"));
-        };
-        check.run();
-    }
-
-    /** Lets {@link #check} switch in an expression, which does not compile while a rule is missing. */
-    private interface Check {
-        void run() throws AccessRefusedException;
+    void check(CallContext call, Query query) throws ServiceException {
+        if (operation != null) {
+            call.authorize(operation, query.text("log"));
+        }
     }
 }

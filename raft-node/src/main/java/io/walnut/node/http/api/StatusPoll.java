@@ -3,9 +3,7 @@ package io.walnut.node.http.api;
 import io.walnut.client.ClusterStatus;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.explain.ClusterView;
-import io.walnut.node.raft.MemberReports;
-import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.members.Member;
+import io.walnut.node.service.cluster.ClusterOperations;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.time.Duration;
@@ -26,12 +24,11 @@ import java.util.function.Supplier;
  * question open, and is asked at most five times a second. Thread-safe.
  */
 final class StatusPoll {
-    private static final Duration PATIENCE = Duration.ofSeconds(1);
+    private static final Duration TIMEOUT = Duration.ofSeconds(1);
     private static final Duration REUSE = Duration.ofMillis(200);
 
     private final NodeConfig config;
-    private final RaftGroupNode group;
-    private final MemberReports peers;
+    private final ClusterOperations cluster;
     private final Supplier<MemberStatusReport> own;
 
     /** The latest question to each other member. Guarded by this. */
@@ -51,17 +48,18 @@ final class StatusPoll {
         }
     }
 
-    StatusPoll(NodeConfig config, RaftGroupNode group, MemberReports peers, Supplier<MemberStatusReport> own) {
+    StatusPoll(NodeConfig config, ClusterOperations cluster, Supplier<MemberStatusReport> own) {
         this.config = config;
-        this.group = group;
-        this.peers = peers;
+        this.cluster = cluster;
         this.own = own;
-        peers.answerWith(() -> own.get().encode());
+        cluster.serveReport(() -> own.get().encode());
     }
 
     /** Blocks for at most a second. A member that hangs delays only the first rounds. */
     Round take() throws InterruptedException {
-        List<String> ids = group.members().stream().map(Member::id).toList();
+        List<String> ids = cluster.members().stream()
+                .map(ClusterOperations.MemberEntry::id)
+                .toList();
         Map<String, Question> asked = ask(ids);
         Round round = new Round(new TreeMap<>(), new TreeMap<>());
         if (ids.contains(config.nodeId())) { // not after its removal
@@ -71,7 +69,7 @@ final class StatusPoll {
             try {
                 round.reports().put(each.getKey(), await(each.getKey(), each.getValue()));
             } catch (TimeoutException e) {
-                round.silent().put(each.getKey(), "no answer within " + PATIENCE.toSeconds() + " s");
+                round.silent().put(each.getKey(), "no answer within " + TIMEOUT.toSeconds() + " s");
             } catch (IOException | ExecutionException e) {
                 Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
                 round.silent()
@@ -92,7 +90,7 @@ final class StatusPoll {
             Question last = questions.get(id);
             boolean due = last == null || (last.answer().isDone() && now - last.askedNanos() >= REUSE.toNanos());
             if (due && !id.equals(config.nodeId())) {
-                questions.put(id, new Question(now, peers.ask(group, id)));
+                questions.put(id, new Question(now, cluster.requestReport(id)));
             }
         }
         return Map.copyOf(questions);
@@ -100,7 +98,7 @@ final class StatusPoll {
 
     private MemberStatusReport await(String id, Question question)
             throws IOException, ExecutionException, InterruptedException, TimeoutException {
-        long left = question.askedNanos() + PATIENCE.toNanos() - System.nanoTime();
+        long left = question.askedNanos() + TIMEOUT.toNanos() - System.nanoTime();
         MemberStatusReport report =
                 MemberStatusReport.decode(question.answer().get(Math.max(0, left), TimeUnit.NANOSECONDS));
         ClusterStatus status = report.status(_ -> false);

@@ -52,13 +52,18 @@ class ApiTest {
         }
 
         @Override
+        public String address() {
+            return "127.0.0.1";
+        }
+
+        @Override
         public String refused(String call, AccessRefusedException reason) {
             throw new AssertionError(reason);
         }
     }
 
-    private static Api api(Duration patience, Route... routes) {
-        return new Api(List.of(routes), new Origins(false, "walnut.example"::equals), true, patience);
+    private static Api api(Duration timeout, Route... routes) {
+        return new Api(List.of(routes), new Origins(false, "walnut.example"::equals), true, timeout);
     }
 
     @ParameterizedTest
@@ -85,7 +90,7 @@ class ApiTest {
     }
 
     @Test
-    void aRouteThatHangsIsAnsweredInTimeAndTakesOnlyItsOwnPlaces() {
+    void aRouteThatHangsIsAnsweredInTimeAndTakesOnlyItsOwnSlots() {
         CountDownLatch disk = new CountDownLatch(1);
         Api api = api(Duration.ofMillis(100), ECHO, new Route("slow", Rule.STATUS, List.of(), (_, _) -> disk.await()));
         try {
@@ -98,11 +103,11 @@ class ApiTest {
             disk.countDown();
         }
         LoopbackCluster.await(
-                "the places are free again", () -> api.answer(new Get("slow")).status() == 200);
+                "the slots are free again", () -> api.answer(new Get("slow")).status() == 200);
     }
 
     @Test
-    void responsesThatAreNotReadKeepTheirPlaces() {
+    void responsesThatAreNotReadKeepTheirSlots() {
         Api api = api(Duration.ofMillis(100), ECHO);
         List<CompletableFuture<Boolean>> connections = new ArrayList<>();
         for (int i = 0; i < Api.MOST_AT_ONCE; i++) {
@@ -114,7 +119,7 @@ class ApiTest {
         connections.getFirst().complete(true);
 
         LoopbackCluster.await(
-                "the place is free again", () -> api.answer(new Get("echo")).status() == 200);
+                "the slot is free again", () -> api.answer(new Get("echo")).status() == 200);
     }
 
     @Test

@@ -56,6 +56,30 @@ class LogRoutesTest {
     }
 
     @Test
+    void readsCountTowardsQuotasAndMetrics(@TempDir Path directory) throws Exception {
+        try (PlainNodes limited = new PlainNodes(directory, 1)) {
+            limited.start(1, Map.of("http.console", "all", "quota.client-bytes", "100B"));
+            try (Walnut client = limited.client()) {
+                client.createLog("large");
+                client.append("large", text("x".repeat(100_000)));
+            }
+            String read = "GET " + Api.ROOT + "records?log=large";
+
+            assertThat(limited.send(1, read, "").status()).isEqualTo(200);
+            Reply again = limited.send(1, read, "");
+            assertThat(again.status()).isEqualTo(503);
+            assertThat(again.body()).contains("overloaded", "quota.client-bytes");
+            assertThat(limited.send(1, read, "Walnut-Client-Id: another\r\n").status())
+                    .isEqualTo(200);
+            assertThat(limited.api(1, "traffic")
+                            .ok()
+                            .at("/members/n1/read_records")
+                            .asLong())
+                    .isEqualTo(2);
+        }
+    }
+
+    @Test
     void logsAreSearchedAndPaged() {
         List.of("shop/EU/orders", "shop/eu/returns", "shop/us/orders", "shop/zeus")
                 .forEach(walnut::createLog);

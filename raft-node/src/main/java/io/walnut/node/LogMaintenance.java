@@ -1,0 +1,103 @@
+package io.walnut.node;
+
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.retention.ProducerExpiry;
+import io.walnut.node.retention.RetentionScheduler;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.group.GroupLeader;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.LogIndex;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/**
+ * The commands that a leader proposes without a request from a client: retention, compaction, the expiry of producers, corrections of
+ * the logs' time, and upgrades of the state.
+ */
+final class LogMaintenance implements AutoCloseable {
+    private final RaftGroupNode group;
+    private final GroupLeader leader;
+    private final PageReader pages;
+    private final ProducerExpiry producers;
+    private final RetentionScheduler retention;
+
+    /** Used only by {@link #correctTime}. */
+    private CompletableFuture<?> rewinding = CompletableFuture.completedFuture(null);
+
+    /** Starts retention. */
+    LogMaintenance(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
+        this.group = group;
+        this.leader = leader;
+        this.pages = group.logs().pages();
+        this.producers = new ProducerExpiry(
+                config.heap().producerIdleTime(),
+                () -> leader.heap().smallestLimit().bytes());
+        this.retention = new RetentionScheduler(
+                pages,
+                group::isReadyLeader,
+                leader::submit,
+                this::expiryTime,
+                config.limits().entryBytes(),
+                producers);
+    }
+
+    private Instant expiryTime() {
+        try {
+            return Instant.ofEpochMilli(leader.time().earliestMs());
+        } catch (ServiceException e) {
+            throw new CompletionException(e);
+        }
+    }
+
+    /** Compacts a log by key, up to its current end. */
+    CompletableFuture<?> compact(long logId) {
+        return retention.compact(logId);
+    }
+
+    int stateVersion() {
+        return group.logs().version();
+    }
+
+    /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be rolled back. */
+    int neededStateVersion() {
+        HeapUsage usage = leader.heap().usage();
+        if (group.logs().needsIndexFiles()
+                || producers.needsUpgrade()
+                || leader.heap().smallestLimit().isStrainedByBatches(usage)) {
+            return LogIndex.VERSION;
+        }
+        return dueRewind().map(Command::stateVersion).orElse(LogIndex.SETTINGS_VERSION);
+    }
+
+    /** Allows the commands of a version. All members must support them. */
+    CompletableFuture<?> upgrade(int stateVersion) {
+        return leader.submit(new Command.Upgrade(stateVersion));
+    }
+
+    /** Sets the time of the logs back if it is ahead of the clocks of a majority. Called regularly by one thread; does not block. */
+    void correctTime() {
+        if (rewinding.isDone()
+                && dueRewind()
+                        .filter(rewind -> rewind.stateVersion() <= stateVersion())
+                        .isPresent()) {
+            rewinding = retention.rewind(this::dueRewind);
+        }
+    }
+
+    private Optional<Command.Rewind> dueRewind() {
+        return group.clock()
+                .now()
+                .filter(now -> now.agreed() && pages.index().needsRewind(now.millis()))
+                .map(now -> new Command.Rewind(now.millis()));
+    }
+
+    @Override
+    public void close() {
+        retention.close();
+    }
+}

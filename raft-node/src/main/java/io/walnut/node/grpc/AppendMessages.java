@@ -1,0 +1,105 @@
+package io.walnut.node.grpc;
+
+import com.google.protobuf.ByteOutput;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.NewBatch;
+import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.AppendResponse;
+import io.walnut.protocol.v1.Durability;
+import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.ProducerStamp;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/** Converts appends from and to messages of the protocol. */
+final class AppendMessages {
+    private AppendMessages() {}
+
+    static NewBatch batch(AppendRequest request) {
+        EncodedBatch batch = request.getBatch();
+        return new NewBatch(
+                request.getLog().isEmpty() ? request.getGuardedLog() : request.getLog(),
+                view(batch.getRecords()),
+                batch.getCount(),
+                batch.getCrc32C(),
+                request.hasProducer() ? stamp(request.getProducer()) : null,
+                optional(request.hasExpectedOffset(), request.getExpectedOffset()),
+                request.getWriterEpoch(),
+                request.getTraceparent());
+    }
+
+    static NewBatch.Stamp stamp(ProducerStamp stamp) {
+        return new NewBatch.Stamp(
+                stamp.getProducerId(),
+                stamp.getEpoch(),
+                stamp.getSequence(),
+                optional(stamp.hasBeganAt(), stamp.getBeganAt()));
+    }
+
+    static OptionalLong optional(boolean present, long value) {
+        return present ? OptionalLong.of(value) : OptionalLong.empty();
+    }
+
+    static AppendResponse response(AppendReceipt receipt) {
+        return AppendResponse.newBuilder()
+                .setFirstOffset(receipt.firstOffset())
+                .setNextOffset(receipt.nextOffset())
+                .setTimestampMs(receipt.timestampMs())
+                .setDuplicate(receipt.duplicate())
+                .setToken(receipt.token())
+                // An applied entry is committed, and a member counts towards the majority only after its sync.
+                .setDurability(Durability.DURABILITY_MAJORITY_SYNCED)
+                .build();
+    }
+
+    /** Returns a buffer over the array that holds the bytes. Protobuf's own views are read-only, so the service would copy them. */
+    static ByteBuffer view(ByteString bytes) {
+        ArrayFinder finder = new ArrayFinder(bytes.size());
+        try {
+            UnsafeByteOperations.unsafeWriteTo(bytes, finder);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return finder.whole != null ? finder.whole : bytes.asReadOnlyByteBuffer();
+    }
+
+    /** Keeps the array that Protobuf offers to it, if that array holds all bytes. */
+    private static final class ArrayFinder extends ByteOutput {
+        private final int size;
+        private @Nullable ByteBuffer whole;
+
+        ArrayFinder(int size) {
+            this.size = size;
+        }
+
+        @Override
+        public void writeLazy(byte[] value, int offset, int length) {
+            if (length == size) {
+                whole = ByteBuffer.wrap(value, offset, length);
+            }
+        }
+
+        @Override
+        public void writeLazy(ByteBuffer value) {
+            if (value.remaining() == size) {
+                whole = value;
+            }
+        }
+
+        // The other methods offer bytes that may change after the call.
+
+        @Override
+        public void write(byte value) {}
+
+        @Override
+        public void write(byte[] value, int offset, int length) {}
+
+        @Override
+        public void write(ByteBuffer value) {}
+    }
+}

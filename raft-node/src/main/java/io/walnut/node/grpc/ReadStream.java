@@ -1,0 +1,161 @@
+package io.walnut.node.grpc;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
+import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.StreamObserver;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.Consistency;
+import io.walnut.node.service.ReadFilter;
+import io.walnut.node.service.ReadOperations;
+import io.walnut.node.service.ReadSink;
+import io.walnut.node.service.ReadSpec;
+import io.walnut.node.service.ServiceException;
+import io.walnut.protocol.v1.CompactedRange;
+import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.Freshness;
+import io.walnut.protocol.v1.ReadConsistency;
+import io.walnut.protocol.v1.ReadRequest;
+import io.walnut.protocol.v1.ReadResponse;
+import io.walnut.protocol.v1.RecordFilter;
+import io.walnut.protocol.v1.StoredBatch;
+import io.walnut.protocol.v1.TailRequest;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+
+/** One Read or Tail call. It runs in its own virtual thread, which gRPC's callbacks for readiness and cancellation unpark. */
+final class ReadStream implements ReadSink {
+    private final ServerCallStreamObserver<ReadResponse> client;
+    private final GrpcErrors errors;
+
+    /** Whether gRPC has copied a message when it has taken it. Inside one process, the client gets the same object. */
+    private final boolean hasSocket;
+
+    private boolean heartbeats;
+
+    private interface Work {
+        void run(CallContext call) throws ServiceException;
+    }
+
+    ReadStream(StreamObserver<ReadResponse> client, GrpcErrors errors, boolean hasSocket) {
+        this.client = (ServerCallStreamObserver<ReadResponse>) client;
+        this.errors = errors;
+        this.hasSocket = hasSocket;
+    }
+
+    void read(ReadOperations reads, ReadRequest request) {
+        start(call -> {
+            ReadSpec spec = new ReadSpec(
+                    request.getLog(),
+                    request.getLogId(),
+                    request.getFromOffset(),
+                    consistency(request.getConsistency()),
+                    request.hasFreshness() ? freshness(request.getFreshness()) : null,
+                    filter(request.getFilter()),
+                    request.getAcceptsGaps());
+            reads.read(call, spec, request.getMaxRecords(), request.getMaxBytes(), this);
+        });
+    }
+
+    void tail(ReadOperations reads, TailRequest request) {
+        heartbeats = request.getHeartbeatMs() != 0;
+        start(call -> {
+            ReadSpec spec = new ReadSpec(
+                    request.getLog(),
+                    request.getLogId(),
+                    request.getFromOffset(),
+                    consistency(request.getConsistency()),
+                    request.hasFreshness() ? freshness(request.getFreshness()) : null,
+                    filter(request.getFilter()),
+                    request.getAcceptsGaps());
+            reads.tail(call, spec, Integer.toUnsignedLong(request.getHeartbeatMs()), this);
+        });
+    }
+
+    /** Uses a separate thread, because gRPC runs the handlers that are set here only after the service's method has returned. */
+    private void start(Work work) {
+        CallContext call = CallContexts.current();
+        Thread thread = Thread.ofVirtual().name("read").unstarted(() -> {
+            try {
+                work.run(call);
+                if (!client.isCancelled()) {
+                    client.onCompleted();
+                }
+            } catch (Exception | Error e) { // nothing else would end the call
+                if (!client.isCancelled()) {
+                    client.onError(errors.status(e));
+                }
+            }
+        });
+        client.setOnReadyHandler(() -> LockSupport.unpark(thread));
+        client.setOnCancelHandler(() -> LockSupport.unpark(thread));
+        thread.start();
+    }
+
+    static Consistency consistency(ReadConsistency consistency) throws ServiceException {
+        return switch (consistency) {
+            case READ_CONSISTENCY_LINEARIZABLE -> Consistency.LINEARIZABLE;
+            case READ_CONSISTENCY_COMMITTED -> Consistency.COMMITTED;
+            case UNRECOGNIZED -> throw ServiceException.invalid("unknown consistency");
+        };
+    }
+
+    private static ReadSpec.MinFreshness freshness(Freshness freshness) {
+        return new ReadSpec.MinFreshness(freshness.getToken(), freshness.getMaxStalenessMs());
+    }
+
+    private static @Nullable ReadFilter filter(RecordFilter filter) {
+        if (filter.equals(RecordFilter.getDefaultInstance())) {
+            return null;
+        }
+        return new ReadFilter(
+                filter.hasKey() ? filter.getKey().asReadOnlyByteBuffer() : null,
+                filter.hasKeyPrefix() ? filter.getKeyPrefix().asReadOnlyByteBuffer() : null,
+                filter.getHeadersList().stream()
+                        .map(header -> new ReadFilter.RequiredHeader(
+                                header.getName(), header.getValue().asReadOnlyByteBuffer()))
+                        .toList());
+    }
+
+    @Override
+    public boolean isReady() {
+        return client.isReady();
+    }
+
+    @Override
+    public boolean isCancelled() {
+        return client.isCancelled();
+    }
+
+    @Override
+    public void send(LogInfo log, RecordPage page, boolean atEnd) {
+        ReadResponse.Builder message = ReadResponse.newBuilder();
+        for (RecordPage.Run run : page.runs()) {
+            message.addBatches(StoredBatch.newBuilder()
+                    .setBaseOffset(run.baseOffset())
+                    .setTimestampMs(run.timestampMs())
+                    .setBatch(EncodedBatch.newBuilder()
+                            .setRecords(
+                                    hasSocket || !run.bytes().isDirect()
+                                            ? UnsafeByteOperations.unsafeWrap(run.bytes())
+                                            : ByteString.copyFrom(run.bytes().duplicate()))
+                            .setCount(run.count())
+                            .setCrc32C(run.crc32c())));
+        }
+        OffsetRanges gaps = page.compacted();
+        for (int i = 0; i < gaps.size(); i++) {
+            message.addCompacted(
+                    CompactedRange.newBuilder().setFromOffset(gaps.from(i)).setToOffset(gaps.to(i)));
+        }
+        client.onNext(message.setNextOffset(page.nextOffset())
+                .setEndOffset(log.endOffset())
+                .setAtEnd(atEnd)
+                .setSealed(log.sealed())
+                .setLogId(log.id())
+                .setBeats(heartbeats)
+                .build());
+    }
+}

@@ -1,0 +1,64 @@
+package io.walnut.node.grpc;
+
+import io.walnut.client.ClusterStatus;
+import io.walnut.node.service.NodeStatus;
+import io.walnut.protocol.v1.StatusResponse;
+import java.io.IOException;
+import java.util.function.Predicate;
+
+/** Converts the status of a node into the response of the call {@code Status}. Members also send it to each other in this encoding. */
+public final class StatusMessages {
+    private StatusMessages() {}
+
+    static StatusResponse response(NodeStatus status) {
+        StatusResponse.Builder response = StatusResponse.newBuilder()
+                .setClusterId(status.clusterId())
+                .setNodeId(status.nodeId())
+                .setVersion(status.version())
+                .setStartedMs(status.startedMs())
+                .setRole(status.role())
+                .setTerm(status.term())
+                .setLeaderId(status.leaderId())
+                .setCommitIndex(status.commitIndex())
+                .setAppliedIndex(status.appliedIndex())
+                .setWalStartLsn(status.walStartLsn())
+                .setWalDurableLsn(status.walDurableLsn())
+                .setSnapshotIndex(status.snapshotIndex())
+                .setStorageFull(status.storageFull())
+                .setStorageSlow(status.storageSlow())
+                .setNotReady(status.notReady())
+                .setDamagedPlaces(status.damagedPlaces())
+                .setStateVersion(status.stateVersion());
+        NodeStatus.DiskSpace disk = status.disk();
+        if (disk != null) {
+            response.getDiskBuilder()
+                    .setWalBytes(disk.walBytes())
+                    .setUnneededBytes(disk.unneededBytes())
+                    .setFreeBytes(disk.freeBytes())
+                    .setOldestLog(disk.oldestLog());
+        }
+        for (NodeStatus.MemberProgress member : status.members()) {
+            response.addMembersBuilder()
+                    .setId(member.id())
+                    .setClientAddress(member.clientAddress())
+                    .setPeerAddress(member.peerAddress())
+                    .setRole(member.role())
+                    .addAllAlarms(member.alarms())
+                    .setMatchIndex(member.matchIndex());
+        }
+        return response.build();
+    }
+
+    public static byte[] encode(NodeStatus status) {
+        return response(status).toByteArray();
+    }
+
+    /** Returns the status as a client would see it, but names the oldest log only if {@code visible} accepts it. */
+    public static ClusterStatus parse(byte[] bytes, Predicate<String> visible) throws IOException {
+        StatusResponse.Builder status = StatusResponse.newBuilder().mergeFrom(bytes);
+        if (status.hasDisk() && !visible.test(status.getDisk().getOldestLog())) {
+            status.getDiskBuilder().clearOldestLog();
+        }
+        return ClusterStatus.parse(status.build().toByteArray());
+    }
+}

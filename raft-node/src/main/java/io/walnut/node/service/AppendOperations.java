@@ -1,0 +1,307 @@
+package io.walnut.node.service;
+
+import com.codahale.metrics.Timer;
+import io.walnut.node.append.AppendRefusedException;
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.metrics.TracedAppend;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.Result;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Appends batches: one at a time, as a stream, or to several logs atomically. Thread-safe. */
+public final class AppendOperations {
+    /** An error response must be sent before the client's own deadline ends the call. */
+    private static final long ANSWER_MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    /** Checking a larger batch would hold up the other connections of an event loop. */
+    private static final int QUICK_BYTES = 1 << 20;
+
+    /** The limit for the batches and cursor moves of an atomic append. */
+    private static final int MAX_PARTS = 4096;
+
+    /** The encoded size of a cursor move, without the name of the cursor. */
+    private static final int MOVE_BYTES = 34;
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LogLookup lookup;
+    private final BoundedWait wait;
+    private final Quotas quotas;
+    private final NodeConfig.Limits limits;
+    private final long timeoutNanos;
+    private final NodeMetrics metrics;
+
+    AppendOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogLookup lookup,
+            BoundedWait wait,
+            Quotas quotas,
+            NodeConfig config,
+            NodeMetrics metrics) {
+        this.replica = replica;
+        this.leader = leader;
+        this.lookup = lookup;
+        this.wait = wait;
+        this.quotas = quotas;
+        this.limits = config.limits();
+        this.timeoutNanos = config.append().timeout().toNanos();
+        this.metrics = metrics;
+    }
+
+    /**
+     * Checks a batch and appends it. Blocks while the caller is ahead of a quota, or if this node must ask the leader whether the log
+     * exists.
+     *
+     * @return a future that completes when the batch is durable on a majority, or fails with a {@link ServiceException}. Functions
+     *     that depend on it run in the thread that applies entries, and must not block
+     */
+    public CompletableFuture<AppendReceipt> append(CallContext call, NewBatch batch) {
+        try {
+            call.authorize(ServiceOperation.APPEND, batch.log());
+        } catch (ServiceException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        return appendAuthorized(call, batch, null, () -> {});
+    }
+
+    /**
+     * Opens a stream of appends that keep their order.
+     *
+     * @param admitted called once for each batch: when it is within the node's budget, or when it has completed, if that is earlier.
+     *     The protocol should read more requests only as this is called
+     * @param cancelled tells whether the client has gone. Batches that still wait for their turn are then dropped
+     */
+    public AppendSequence openSequence(CallContext call, Runnable admitted, BooleanSupplier cancelled) {
+        return new AppendSequence(this, call, admitted, cancelled);
+    }
+
+    /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
+    Quotas.@Nullable Use useIfQuick(NewBatch batch) {
+        LogInfo log = replica.find(batch.log()).orElse(null);
+        if (log == null || batch.sizeBytes() > QUICK_BYTES) {
+            return null;
+        }
+        Quotas.Use use = use(batch, log);
+        return use.policy().codec() != 0 || quotas.applyTo(use) ? null : use;
+    }
+
+    private Quotas.Use use(NewBatch batch, LogInfo log) {
+        return new Quotas.Use(log, replica.policy(log.id()), batch.sizeBytes());
+    }
+
+    /** @param quick the result of {@link #useIfQuick}. If it is not null, this method does not block */
+    CompletableFuture<AppendReceipt> appendAuthorized(
+            CallContext call, NewBatch batch, Quotas.@Nullable Use quick, Runnable admitted) {
+        Timer.Context timer = metrics.append.time();
+        TracedAppend traced = metrics.tracing.begin(batch.traceparent());
+        Once once = new Once(admitted);
+        CompletableFuture<AppendReceipt> answer;
+        try {
+            if (quick != null) {
+                leader.requireLeader();
+            }
+            AppendItem item = quick != null
+                    ? item(batch, quick.log(), quick.policy())
+                    : admit(call, List.of(batch)).getFirst();
+            long deadlineNanos = deadlineNanos(call);
+            if (traced == null) {
+                answer = leader.append(item, deadlineNanos, once);
+            } else {
+                traced.checked(batch.log(), batch.count(), batch.sizeBytes());
+                answer = traced.asCurrent(() -> leader.append(item, deadlineNanos, once));
+            }
+        } catch (ServiceException | RuntimeException | Error e) {
+            answer = CompletableFuture.failedFuture(e);
+        }
+        return answer.handle((receipt, failure) -> {
+            timer.stop();
+            if (failure == null) {
+                count(batch);
+            } else {
+                metrics.appendErrors.inc();
+            }
+            once.run();
+            if (traced != null) {
+                traced.end(failure == null ? null : errorType(failure));
+            }
+            if (failure != null) {
+                throw new CompletionException(ServiceException.from(failure));
+            }
+            return receipt;
+        });
+    }
+
+    /** Returns a name for a span. The message is not suitable, because it may quote the request. */
+    private static String errorType(Throwable failure) {
+        return switch (ServiceException.unwrap(failure)) {
+            case ServiceException service -> service.code().name();
+            case AppendRefusedException refused -> refused.reason().name();
+            case Throwable other -> other.getClass().getSimpleName();
+        };
+    }
+
+    /**
+     * Appends batches to different logs and moves cursors, all or nothing. Blocks until the outcome is known.
+     *
+     * @return a receipt for each batch, in order
+     */
+    public List<AppendReceipt> appendAll(CallContext call, List<NewBatch> batches, List<CursorUpdate> updates)
+            throws ServiceException {
+        for (NewBatch batch : batches) {
+            call.authorize(ServiceOperation.APPEND, batch.log());
+        }
+        for (CursorUpdate update : updates) {
+            call.authorize(ServiceOperation.MOVE_CURSOR, update.log());
+        }
+        leader.requireLeader();
+        checkParts(batches, updates);
+        List<Command.CursorMove> moves = new ArrayList<>();
+        for (CursorUpdate update : updates) {
+            moves.add(update.toMove(lookup.atLeader(call, update.log(), Command.ANY_LOG)));
+        }
+        List<AppendItem> items = admit(call, batches);
+        var result = (Result.Appends)
+                wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), items, moves)));
+        List<AppendReceipt> receipts = new ArrayList<>(items.size());
+        for (int i = 0; i < items.size(); i++) {
+            Result.AppendOutcome outcome = result.outcomes().get(i);
+            // If a batch was aborted, another one has the reason, which is thrown here.
+            if (!(outcome instanceof Result.NotAppended(Result.Rejection why)
+                    && why.reason() == Result.Reason.ABORTED)) {
+                receipts.add(AppendReceipt.of(outcome, items.get(i).logId(), replica));
+            }
+        }
+        batches.forEach(this::count);
+        return receipts;
+    }
+
+    private void checkParts(List<NewBatch> batches, List<CursorUpdate> updates) throws ServiceException {
+        int parts = batches.size() + updates.size();
+        if (parts == 0) {
+            throw ServiceException.invalid("the call has 0 batches and moves of cursors; expected 1 to " + MAX_PARTS);
+        }
+        if (parts > MAX_PARTS) {
+            throw ServiceException.tooLarge("the call has " + parts
+                    + " batches and moves of cursors; the limit for one call is " + MAX_PARTS + ": send fewer at once");
+        }
+        Set<String> names = new HashSet<>();
+        long bytes = updates.stream()
+                .mapToLong(update -> MOVE_BYTES + update.cursor().length())
+                .sum();
+        for (NewBatch batch : batches) {
+            if ((batch.producer() == null) != (batches.getFirst().producer() == null)) {
+                throw ServiceException.invalid("some appends have a producer and others have none; a retry would append"
+                        + " the latter again");
+            }
+            ArgumentChecks.checkLogName(batch.log());
+            if (!names.add(batch.log())) {
+                throw ServiceException.invalid(
+                        "log '" + batch.log() + "' occurs twice; put all its records into one batch");
+            }
+            bytes += batch.sizeBytes() + Command.ITEM_OVERHEAD_BYTES + Command.CONDITION_BYTES;
+        }
+        if (bytes > limits.entryBytes()) {
+            throw ServiceException.tooLarge(
+                    "the batches have " + bytes + " bytes together; the limit of this cluster is " + limits.entryBytes()
+                            + " (limits.entry-size): append less at once, or raise the limit on all nodes");
+        }
+    }
+
+    /**
+     * Finds the logs of the batches of one request, and checks the batches. Blocks while the request is ahead of a quota, or if this
+     * node must ask the leader whether a log exists.
+     */
+    private List<AppendItem> admit(CallContext call, List<NewBatch> batches) throws ServiceException {
+        List<Quotas.Use> uses = new ArrayList<>(batches.size());
+        List<AppendItem> items = new ArrayList<>(batches.size());
+        for (NewBatch batch : batches) {
+            uses.add(use(batch, lookup.atLeader(call, batch.log(), Command.ANY_LOG)));
+        }
+        quotas.admit(call, uses);
+        for (int i = 0; i < batches.size(); i++) {
+            items.add(item(batches.get(i), uses.get(i).log(), uses.get(i).policy()));
+        }
+        return items;
+    }
+
+    private AppendItem item(NewBatch batch, LogInfo log, LogPolicy policy) throws ServiceException {
+        new BatchCheck(limits, policy).check(batch.records(), batch.count(), batch.crc32c());
+        NewBatch.Stamp producer = batch.producer();
+        if (producer != null) {
+            ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
+            BatchCheck.check(producer, batch.count());
+        }
+        ArgumentChecks.checkOffset(batch.expectedOffset().orElse(0));
+        if (batch.writerEpoch() < 0) {
+            throw ServiceException.invalid("writer epoch " + Long.toUnsignedString(batch.writerEpoch())
+                    + " exceeds the largest one, " + Long.MAX_VALUE);
+        }
+
+        // The state machine checks whether the log is sealed, because a retry of a batch that was appended before the
+        // seal must still succeed.
+        return new AppendItem(
+                log.id(),
+                producer == null ? 0 : producer.producerId(),
+                producer == null ? 0 : producer.epoch(),
+                producer == null ? 0 : producer.sequence(),
+                batch.count(),
+                batch.crc32c(),
+                BatchCompression.compress(batch.records().asReadOnlyBuffer(), policy.codec()),
+                condition(batch),
+                batch.writerEpoch());
+    }
+
+    private long condition(NewBatch batch) {
+        if (batch.expectedOffset().isPresent()) {
+            return batch.expectedOffset().getAsLong(); // such a batch cannot be appended twice anyway
+        }
+        NewBatch.Stamp producer = batch.producer();
+        return producer != null
+                        && producer.beganAt().isPresent()
+                        && producer.sequence() == 0
+                        && replica.stateVersion() > 1
+                ? AppendItem.producerBeganAt(producer.beganAt().getAsLong())
+                : Command.ANY_OFFSET;
+    }
+
+    private void count(NewBatch appended) {
+        metrics.appendedRecords.inc(appended.count());
+        metrics.appendedBytes.inc(appended.sizeBytes());
+    }
+
+    private long deadlineNanos(CallContext call) {
+        long left = call.remainingNanos();
+        return System.nanoTime() + Math.min(timeoutNanos, left - Math.min(ANSWER_MARGIN_NANOS, left / 4));
+    }
+
+    private static final class Once implements Runnable {
+        private final Runnable action;
+        private final AtomicBoolean done = new AtomicBoolean();
+
+        Once(Runnable action) {
+            this.action = action;
+        }
+
+        @Override
+        public void run() {
+            if (done.compareAndSet(false, true)) {
+                action.run();
+            }
+        }
+    }
+}

@@ -1,0 +1,37 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.LogName;
+import java.util.Optional;
+
+/** Checks the arguments that several operations share. Protocols have unsigned numbers, so a negative one is reported as too large. */
+final class ArgumentChecks {
+    private ArgumentChecks() {}
+
+    static void checkLogName(String name) throws ServiceException {
+        Optional<String> problem = LogName.problem(name);
+        if (problem.isPresent()) {
+            throw ServiceException.invalid(problem.get());
+        }
+    }
+
+    static void checkCursorName(String name) throws ServiceException {
+        Optional<String> problem = LogName.problem(name);
+        if (problem.isPresent()) {
+            throw ServiceException.invalid(problem.get().replaceFirst("^log", "cursor"));
+        }
+    }
+
+    static void checkOffset(long offset) throws ServiceException {
+        if (offset < 0) {
+            throw ServiceException.invalid(
+                    "offset " + Long.toUnsignedString(offset) + " exceeds the largest offset, " + Long.MAX_VALUE);
+        }
+    }
+
+    static void checkLeaseEpoch(long epoch) throws ServiceException {
+        if (epoch < 0) {
+            throw ServiceException.invalid(
+                    "epoch " + Long.toUnsignedString(epoch) + " exceeds the largest one, " + Long.MAX_VALUE);
+        }
+    }
+}

@@ -1,0 +1,59 @@
+package io.walnut.node.service;
+
+import io.walnut.node.service.ServiceException.Code;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** Waits for the Raft group in the caller's thread, but ends early enough for the response to reach the client in time. */
+final class BoundedWait {
+    private static final long COMPACTION_NANOS = TimeUnit.HOURS.toNanos(1);
+
+    private final long timeoutNanos;
+
+    BoundedWait(Duration timeout) {
+        this.timeoutNanos = timeout.toNanos();
+    }
+
+    /** Waits for the result of a change. After a timeout, its outcome is unknown. */
+    <T> T forChange(CallContext call, CompletableFuture<T> change) throws ServiceException {
+        return await(
+                call,
+                change,
+                timeoutNanos,
+                Code.OUTCOME_UNKNOWN,
+                "no majority answered in time; the change may have been applied, or may be applied later");
+    }
+
+    /** Waits for a compaction for as long as the client does, up to an hour. It continues after a timeout. */
+    void forCompaction(CallContext call, CompletableFuture<?> compaction) throws ServiceException {
+        Object _ = await(
+                call,
+                compaction,
+                COMPACTION_NANOS,
+                Code.OUTCOME_UNKNOWN,
+                "the compaction has not ended yet, and continues; the details of the log show its progress");
+    }
+
+    /** Waits for a read barrier, which changes nothing. */
+    void forBarrier(CallContext call, CompletableFuture<?> barrier) throws ServiceException {
+        Object _ = await(call, barrier, timeoutNanos, Code.UNAVAILABLE, "no majority answered in time");
+    }
+
+    private static <T> T await(
+            CallContext call, CompletableFuture<T> future, long limitNanos, Code late, String message)
+            throws ServiceException {
+        try {
+            return future.get(Math.min(limitNanos, call.remainingNanos() / 10 * 9), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException e) {
+            throw ServiceException.from(e);
+        } catch (TimeoutException e) {
+            throw ServiceException.of(late, message);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ServiceException.of(late, "this node is stopping");
+        }
+    }
+}

@@ -1,0 +1,146 @@
+package io.walnut.node.service;
+
+import io.walnut.node.security.AccessRefusedException;
+import io.walnut.node.security.AuditLog;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Principal;
+import io.walnut.node.service.ServiceException.Code;
+import java.util.Locale;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The caller and the deadline of one call, which may be a stream of many requests. It checks the caller's permissions and writes its
+ * changes to the audit log. Thread-safe.
+ */
+public final class CallContext {
+    /** Not audited: these failures change nothing, and a flood of them would push real changes out of the files. */
+    private static final Set<Code> NOT_ATTEMPTED = Set.of(Code.NOT_LEADER, Code.INVALID_ARGUMENT, Code.OVERLOADED);
+
+    private static final Pattern CLIENT_ID = Pattern.compile("[A-Za-z0-9._-]{1,64}");
+
+    private final String name;
+    private final Caller caller;
+    private final Source source;
+    private final OptionalLong deadlineNanos;
+    private final Supplier<String> request;
+
+    /** Computed on first use. Several threads may compute it, with the same result. */
+    private @Nullable String quotaName;
+
+    /** Where a call comes from. */
+    public interface Source {
+        /** Returns the IP address of the caller, for the audit log. */
+        String address();
+
+        /** Returns the name under which quotas count a caller that has neither a principal nor a client id. */
+        default String connection() {
+            return address();
+        }
+
+        /** Returns the id that the client has chosen for itself, if any. It is not authenticated. */
+        @Nullable
+        String clientId();
+
+        /** Records that a call was refused, and returns the message for the caller. */
+        String refused(String call, AccessRefusedException reason);
+    }
+
+    /**
+     * Creates the context of a call.
+     *
+     * @param name the protocol's name for the call, which appears in refusals and in the audit log
+     * @param deadlineNanos when the caller stops waiting, as a value of {@link System#nanoTime}
+     */
+    public CallContext(String name, Caller caller, Source source, OptionalLong deadlineNanos) {
+        this(name, caller, source, deadlineNanos, () -> "");
+    }
+
+    private CallContext(
+            String name, Caller caller, Source source, OptionalLong deadlineNanos, Supplier<String> request) {
+        this.name = name;
+        this.caller = caller;
+        this.source = source;
+        this.deadlineNanos = deadlineNanos;
+        this.request = request;
+    }
+
+    /** Returns a copy that has a description of the request for the audit log. The text must not contain records. */
+    public CallContext withRequest(Supplier<String> description) {
+        return new CallContext(name, caller, source, deadlineNanos, description);
+    }
+
+    public Caller caller() {
+        return caller;
+    }
+
+    /** Returns the time until the deadline, or {@link Long#MAX_VALUE} if there is none. */
+    long remainingNanos() {
+        return deadlineNanos.isPresent() ? deadlineNanos.getAsLong() - System.nanoTime() : Long.MAX_VALUE;
+    }
+
+    /** Returns the name under which quotas count this caller. An authenticated client cannot choose another one. */
+    String quotaName() {
+        String known = quotaName;
+        if (known == null) {
+            String id = source.clientId();
+            if (!caller.who().equals(Principal.ANYONE)) {
+                known = caller.who().toString();
+            } else {
+                known = id != null && CLIENT_ID.matcher(id).matches() ? id : source.connection();
+            }
+            quotaName = known;
+        }
+        return known;
+    }
+
+    /** Returns whether {@link #authorize} would find the permission. Records no refusal. */
+    public boolean may(ServiceOperation operation, String log) {
+        return operation == ServiceOperation.LIST
+                ? !caller.visible("").isEmpty()
+                : caller.may(operation.permission, log);
+    }
+
+    /**
+     * Throws unless the caller may perform an operation now. The operations of this package call this themselves. A protocol calls it
+     * for its other calls, or to refuse a request before it spends resources on it.
+     *
+     * @param log ignored for operations that are not about one log
+     */
+    public void authorize(ServiceOperation operation, String log) throws ServiceException {
+        requireValidToken();
+        try {
+            if (operation == ServiceOperation.LIST) {
+                caller.requireSomeLog();
+            } else {
+                caller.require(operation.permission, log);
+            }
+        } catch (AccessRefusedException e) {
+            throw ServiceException.accessRefused(e, source.refused(name, e));
+        }
+    }
+
+    /** Throws if the caller's access token has expired or was withdrawn since the call began. */
+    public void requireValidToken() throws ServiceException {
+        if (caller.hasLapsed()) {
+            throw ServiceException.unavailable(
+                    "the access token with which this call began is no longer valid; call again with the current one");
+        }
+    }
+
+    /**
+     * Writes the outcome of an authorized operation to the audit log, if such operations are recorded.
+     *
+     * @param failure null if the operation has succeeded
+     */
+    public void audit(ServiceOperation operation, String log, @Nullable Code failure) {
+        AuditLog audit = caller.auditLog();
+        if (operation.audited && audit.isOn() && (failure == null || !NOT_ATTEMPTED.contains(failure))) {
+            String outcome = failure == null ? "ok" : failure.name().toLowerCase(Locale.ROOT);
+            audit.changed(caller.who(), source.address(), name, log, request.get(), outcome);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import java.util.OptionalLong;
+
+/**
+ * A request to move a cursor.
+ *
+ * @param expectedOffset where the cursor must be before the move
+ * @param leaseEpoch the epoch of the caller's lease, or {@link Command#NO_EPOCH}
+ */
+public record CursorUpdate(String log, String cursor, long offset, OptionalLong expectedOffset, long leaseEpoch) {
+    Command.CursorMove toMove(LogInfo found) throws ServiceException {
+        ArgumentChecks.checkOffset(offset);
+        return toMove(found, offset);
+    }
+
+    Command.CursorMove toRemoval(LogInfo found) throws ServiceException {
+        return toMove(found, Command.NO_CURSOR);
+    }
+
+    private Command.CursorMove toMove(LogInfo found, long target) throws ServiceException {
+        ArgumentChecks.checkCursorName(cursor);
+        ArgumentChecks.checkOffset(expectedOffset.orElse(0));
+        ArgumentChecks.checkLeaseEpoch(leaseEpoch);
+        return new Command.CursorMove(
+                found.id(), cursor, expectedOffset.orElse(Command.ANY_OFFSET), target, leaseEpoch);
+    }
+}

@@ -1,0 +1,17 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.CursorState;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogPolicy;
+import java.util.List;
+
+/**
+ * A log with its settings and cursors.
+ *
+ * @param compactedRecords the number of records between the start and the end that compactions have removed
+ * @param cursors sorted by name
+ */
+public record LogDescription(LogDetails details, LogPolicy policy, long compactedRecords, List<CursorLag> cursors) {
+    /** A cursor, and the number of records that it has not passed. */
+    public record CursorLag(String name, CursorState state, long lag) {}
+}

@@ -1,0 +1,50 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Changes the named logs while this node is the leader. It checks no permissions or quotas, so only the operations of this package
+ * call it. {@link ServiceException#from} converts the failures of its futures. Thread-safe.
+ */
+public interface LogLeader {
+    /**
+     * Returns normally if this node is the leader and ready to accept commands.
+     *
+     * @throws ServiceException if it is not; names the leader, if it is known
+     */
+    void requireLeader() throws ServiceException;
+
+    /**
+     * Appends a batch. Does not block. The future completes when the batch is applied, and therefore durable on a majority.
+     *
+     * @param deadlineNanos when to give up, as a value of {@link System#nanoTime}
+     * @param admitted called when the batch is within the node's budget
+     */
+    CompletableFuture<AppendReceipt> append(AppendItem batch, long deadlineNanos, Runnable admitted);
+
+    /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
+    CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent);
+
+    /** Changes or deletes a log, even if the disks are full. Returns it as it is after the change, or was before it was deleted. */
+    CompletableFuture<LogInfo> change(Command command);
+
+    /**
+     * Applies a command that needs free space on the disks. The future fails if the command is rejected as a whole.
+     *
+     * @throws ServiceException if the disks are full
+     */
+    CompletableFuture<Result> apply(Command command) throws ServiceException;
+
+    /**
+     * Returns the time for a command. May block briefly after an election.
+     *
+     * @throws ServiceException if this node is not the leader, or has not heard the clocks of a majority
+     */
+    long nowMs() throws ServiceException;
+}

@@ -1,0 +1,143 @@
+package io.walnut.node.service;
+
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import java.io.UncheckedIOException;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds logs by name. This node's view may be stale, so it reports a log or an offset as missing only after a read barrier, unless
+ * the consistency is {@link Consistency#LOCAL}. If the barrier fails, it reports that it cannot know. Thread-safe; the methods block.
+ */
+final class LogLookup {
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final BoundedWait wait;
+
+    /** When the last successful read barrier began. */
+    private volatile @Nullable Moment confirmed;
+
+    /** Uses both clocks, because the wall clock can be set back, and the monotonic one stops while the machine is suspended. */
+    private record Moment(long millis, long nanos) {
+        long ageMs() {
+            return Math.max(
+                    System.currentTimeMillis() - millis, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - nanos));
+        }
+    }
+
+    LogLookup(LogReplica replica, LogLeader leader, BoundedWait wait) {
+        this.replica = replica;
+        this.leader = leader;
+        this.wait = wait;
+    }
+
+    /** Returns when this node's view satisfies the consistency. */
+    void barrier(CallContext call, Consistency consistency) throws ServiceException {
+        if (consistency == Consistency.LINEARIZABLE) {
+            confirm(call);
+        }
+    }
+
+    private void confirm(CallContext call) throws ServiceException {
+        Moment begin = new Moment(System.currentTimeMillis(), System.nanoTime());
+        wait.forBarrier(call, replica.readBarrier());
+        confirmed = begin;
+    }
+
+    /** Returns when this node's view is as fresh as a reader demands. Asks the leader only if it may not be. */
+    void require(CallContext call, ReadSpec.MinFreshness freshness) throws ServiceException {
+        Moment last = confirmed;
+        long token = freshness.token();
+        long limitMs = freshness.maxStalenessMs();
+        if (Long.compareUnsigned(token, Math.max(0, replica.appliedIndex())) > 0) {
+            catchUp(call, "has not reached token " + Long.toUnsignedString(token));
+            if (Long.compareUnsigned(token, replica.appliedIndex()) > 0) {
+                // Retryable, because the barrier can complete a moment before the index is published.
+                throw ServiceException.unavailable("token " + Long.toUnsignedString(token)
+                        + " is ahead of this cluster, which is at " + replica.appliedIndex()
+                        + "; expected a token from one of its acknowledgements");
+            }
+        } else if (limitMs > 0 && (last == null || last.ageMs() >= limitMs)) {
+            catchUp(call, "may be more than " + limitMs + " ms behind");
+        }
+    }
+
+    /** Returns a log that is to be changed, if this node is the leader. */
+    LogInfo atLeader(CallContext call, String name, long logId) throws ServiceException {
+        ArgumentChecks.checkLogName(name);
+        leader.requireLeader();
+        Optional<LogInfo> log = findLocally(name, logId);
+        if (log.isEmpty()) {
+            confirm(call); // a leader that has been deposed without knowing it does not know logs created since then
+            log = findLocally(name, logId);
+        }
+        return log.orElseThrow(() -> ServiceException.notFound(name));
+    }
+
+    /** Returns the log with that name and id, where {@link Command#ANY_LOG} matches every id. */
+    LogInfo find(CallContext call, String name, long logId, Consistency consistency) throws ServiceException {
+        ArgumentChecks.checkLogName(name);
+        barrier(call, consistency);
+        Optional<LogInfo> log = findLocally(name, logId);
+        if (log.isEmpty() && consistency == Consistency.COMMITTED) {
+            catchUp(call, "does not know log '" + name + "'");
+            log = findLocally(name, logId);
+        }
+        return log.orElseThrow(
+                () -> logId == Command.ANY_LOG ? ServiceException.notFound(name) : ServiceException.deleted(name));
+    }
+
+    private Optional<LogInfo> findLocally(String name, long logId) {
+        return replica.find(name).filter(log -> logId == Command.ANY_LOG || log.id() == logId);
+    }
+
+    /** Returns the log after this node has applied it at least up to the offset. */
+    LogInfo findUpTo(CallContext call, String name, long logId, long offset, Consistency consistency)
+            throws ServiceException {
+        ArgumentChecks.checkOffset(offset);
+        LogInfo log = find(call, name, logId, consistency);
+        if (offset > log.endOffset() && consistency == Consistency.COMMITTED) {
+            // A reader that was connected to another node before may be ahead of this one.
+            catchUp(call, "knows log '" + name + "' only up to offset " + log.endOffset() + ", not " + offset);
+            log = findLocally(name, log.id()).orElseThrow(() -> ServiceException.deleted(name));
+        }
+        checkWithin(log, offset);
+        return log;
+    }
+
+    /** Throws unless a read can begin at the offset. */
+    static void checkWithin(LogInfo log, long offset) throws ServiceException {
+        if (offset > log.endOffset()) {
+            throw ServiceException.beyondEnd(log.name(), offset, log.startOffset(), log.endOffset());
+        }
+        if (offset < log.startOffset()) {
+            throw ServiceException.trimmed(log.name(), offset, log.startOffset(), log.endOffset());
+        }
+    }
+
+    /** Runs a query that may read index files. If this node cannot read them, another one can. */
+    static <T> T fromIndex(String log, Supplier<Optional<T>> query) throws ServiceException {
+        try {
+            return query.get().orElseThrow(() -> ServiceException.notFound(log));
+        } catch (UncheckedIOException e) {
+            throw ServiceException.of(
+                    Code.NODE_FAILED,
+                    "this node cannot read its index of log '" + log + "': "
+                            + Objects.requireNonNull(e.getCause()).getMessage());
+        }
+    }
+
+    private void catchUp(CallContext call, String state) throws ServiceException {
+        try {
+            confirm(call);
+        } catch (ServiceException e) {
+            throw ServiceException.unavailable("this node " + state + ", and cannot ask the leader for more: "
+                    + (e.code() == Code.NOT_LEADER ? ServiceException.NO_LEADER : e.getMessage()));
+        }
+    }
+}

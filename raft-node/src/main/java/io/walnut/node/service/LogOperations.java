@@ -1,0 +1,262 @@
+package io.walnut.node.service;
+
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.security.Scope;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeoutException;
+import java.util.function.LongFunction;
+
+/**
+ * Creates, describes, lists, changes and deletes logs. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name.
+ * Thread-safe.
+ */
+public final class LogOperations {
+    /** The largest page of {@link #list} and {@link #search}. */
+    public static final int MAX_LISTED = 1_000;
+
+    private static final int MAX_SEARCHED = 50_000;
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LongFunction<CompletableFuture<?>> compaction;
+    private final LogLookup lookup;
+    private final BoundedWait wait;
+    private final CallRunner calls;
+
+    /**
+     * Logs in the order of their names.
+     *
+     * @param nextAfter the value of {@code after} for the next page; empty if there are no more logs
+     */
+    public record Listing(List<LogInfo> logs, Optional<String> nextAfter) {}
+
+    /** A log as a change has left it, and its description a moment later. */
+    public record Altered(LogInfo log, LogDescription description) {}
+
+    LogOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LongFunction<CompletableFuture<?>> compaction,
+            LogLookup lookup,
+            BoundedWait wait,
+            CallRunner calls) {
+        this.replica = replica;
+        this.leader = leader;
+        this.compaction = compaction;
+        this.lookup = lookup;
+        this.wait = wait;
+        this.calls = calls;
+    }
+
+    /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
+    public CreatedLog create(CallContext call, String name, Map<Setting, Long> settings, boolean ifAbsent)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.CREATE, name, () -> {
+            ArgumentChecks.checkLogName(name);
+            checkSettings(settings);
+            leader.requireLeader();
+            return wait.forChange(call, leader.create(name, settings, ifAbsent));
+        });
+    }
+
+    /** Returns the offsets and times of a log. */
+    public LogInfo find(CallContext call, String name, Consistency consistency) throws ServiceException {
+        return calls.run(
+                call, ServiceOperation.DESCRIBE, name, () -> lookup.find(call, name, Command.ANY_LOG, consistency));
+    }
+
+    /** Returns a log with its settings, size and cursors. May read index files. */
+    public LogDescription describe(CallContext call, String name, Consistency consistency) throws ServiceException {
+        return calls.run(
+                call,
+                ServiceOperation.DESCRIBE,
+                name,
+                () -> description(
+                        lookup.find(call, name, Command.ANY_LOG, consistency).name()));
+    }
+
+    /** Returns the number of records in a log that another operation has returned, without trimmed and compacted ones. */
+    public long recordCount(LogInfo log) {
+        return replica.recordsFrom(log, 0);
+    }
+
+    /**
+     * Lists the logs that the caller may see and whose names start with {@code prefix} and come after {@code after}.
+     *
+     * @param limit 0 or less for {@link #MAX_LISTED}
+     */
+    public Listing list(CallContext call, String prefix, String after, int limit, Consistency consistency)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.LIST, "", () -> {
+            lookup.barrier(call, consistency);
+            int size = pageSize(limit);
+            List<LogInfo> found = list(call.caller().visible(prefix), after, size + 1);
+            return found.size() > size
+                    ? new Listing(
+                            found.subList(0, size),
+                            Optional.of(found.get(size - 1).name()))
+                    : new Listing(found, Optional.empty());
+        });
+    }
+
+    /**
+     * Like {@link #list} with {@link Consistency#LOCAL}, but only for names that contain a text, in any case. One call examines a
+     * limited number of logs, so a page may be empty although more pages follow.
+     */
+    public Listing search(CallContext call, String prefix, String contains, String after, int limit)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.LIST, "", () -> {
+            String wanted = contains.toLowerCase(Locale.ROOT);
+            List<Scope> scopes = call.caller().visible(prefix);
+            List<LogInfo> found = new ArrayList<>();
+            String last = after;
+            for (int searched = 0; searched < MAX_SEARCHED; searched += MAX_LISTED) {
+                List<LogInfo> page = list(scopes, last, MAX_LISTED);
+                for (LogInfo log : page) {
+                    if (log.name().toLowerCase(Locale.ROOT).contains(wanted)) {
+                        if (found.size() == pageSize(limit)) {
+                            return new Listing(found, Optional.of(last));
+                        }
+                        found.add(log);
+                    }
+                    last = log.name();
+                }
+                if (page.size() < MAX_LISTED) {
+                    return new Listing(found, Optional.empty());
+                }
+            }
+            return new Listing(found, Optional.of(last));
+        });
+    }
+
+    private static int pageSize(int limit) {
+        return limit <= 0 ? MAX_LISTED : Math.min(MAX_LISTED, limit);
+    }
+
+    /** The scopes are sorted by name and do not overlap. */
+    private List<LogInfo> list(List<Scope> scopes, String after, int limit) {
+        List<LogInfo> found = new ArrayList<>();
+        for (Scope scope : scopes) {
+            if (found.size() < limit) {
+                replica.list(scope.name(), after, scope.isPrefix() ? limit - found.size() : 1).stream()
+                        .filter(log -> scope.contains(log.name()))
+                        .forEach(found::add);
+            }
+        }
+        return found;
+    }
+
+    /** Changes the given settings of a log, and keeps the others. */
+    public Altered alter(CallContext call, String name, long logId, Map<Setting, Long> settings)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.ALTER, name, () -> {
+            checkSettings(settings);
+            LogInfo log = change(call, name, new Command.Configure(0, name, logId, false, settings));
+            return new Altered(log, descriptionAfterChange(name));
+        });
+    }
+
+    public LogInfo seal(CallContext call, String name, long logId) throws ServiceException {
+        return calls.run(call, ServiceOperation.SEAL, name, () -> change(call, name, new Command.Seal(name, logId)));
+    }
+
+    public LogInfo trim(CallContext call, String name, long logId, long beforeOffset) throws ServiceException {
+        return calls.run(call, ServiceOperation.TRIM, name, () -> {
+            ArgumentChecks.checkOffset(beforeOffset);
+            return change(call, name, new Command.Trim(name, logId, beforeOffset));
+        });
+    }
+
+    /** Raises the writer epoch of a log, so that appends with a lower one fail. */
+    public LogInfo fence(CallContext call, String name, long logId, long writerEpoch) throws ServiceException {
+        return calls.run(call, ServiceOperation.FENCE, name, () -> {
+            if (writerEpoch < 1) {
+                throw ServiceException.invalid("the writer epoch is " + Long.toUnsignedString(writerEpoch)
+                        + "; expected 1 to " + Long.MAX_VALUE);
+            }
+            return change(call, name, new Command.Fence(name, logId, writerEpoch));
+        });
+    }
+
+    public void delete(CallContext call, String name, long logId) throws ServiceException {
+        LogInfo _ = calls.run(
+                call, ServiceOperation.DELETE, name, () -> change(call, name, new Command.Delete(name, logId)));
+    }
+
+    /** Compacts a log by key, up to its current end. */
+    public LogDescription compact(CallContext call, String name, long logId) throws ServiceException {
+        return calls.run(call, ServiceOperation.COMPACT, name, () -> {
+            leader.requireLeader();
+            LogInfo log = lookup.find(call, name, logId, Consistency.LINEARIZABLE);
+            if (!replica.policy(log.id()).compactByKey()) {
+                throw ServiceException.invalid("log '" + name
+                        + "' keeps all records of a key; to compact it, turn that on first: walnut log alter " + name
+                        + " --compact-by-key");
+            }
+            wait.forCompaction(call, compaction.apply(log.id()).exceptionally(failure -> {
+                throw new CompletionException(compactionFailure(failure));
+            }));
+            return descriptionAfterChange(name);
+        });
+    }
+
+    private static Throwable compactionFailure(Throwable failure) {
+        return switch (failure.getCause()) {
+            case UncheckedIOException e -> ServiceException.of(Code.NODE_FAILED, "this node " + e.getMessage());
+            case TimeoutException _ -> ServiceException.of(Code.OUTCOME_UNKNOWN, "no majority answered in time");
+            case null, default -> failure;
+        };
+    }
+
+    private LogInfo change(CallContext call, String name, Command command) throws ServiceException {
+        ArgumentChecks.checkLogName(name);
+        leader.requireLeader();
+        return wait.forChange(call, leader.change(command));
+    }
+
+    private static void checkSettings(Map<Setting, Long> settings) throws ServiceException {
+        long codec = settings.getOrDefault(Setting.COMPRESSION, 0L);
+        if (!BatchCompression.isKnown(codec)) {
+            throw ServiceException.invalid("compression " + codec + " is unknown; expected NONE, LZ4 or ZSTD");
+        }
+        for (Map.Entry<Setting, Long> setting : settings.entrySet()) {
+            if (setting.getValue() < 0) {
+                throw ServiceException.invalid(setting.getKey().name().toLowerCase(Locale.ROOT) + " is "
+                        + Long.toUnsignedString(setting.getValue()) + "; expected at most " + Long.MAX_VALUE
+                        + ", or 0 for no limit");
+            }
+        }
+    }
+
+    private LogDescription description(String name) throws ServiceException {
+        LogDetails details = LogLookup.fromIndex(name, () -> replica.details(name));
+        LogInfo log = details.info();
+        List<LogDescription.CursorLag> cursors = new ArrayList<>();
+        replica.cursors(name)
+                .forEach((cursor, state) -> cursors.add(
+                        new LogDescription.CursorLag(cursor, state, replica.recordsFrom(log, state.offset()))));
+        return new LogDescription(details, replica.policy(log.id()), replica.compactedRecords(log.id()), cursors);
+    }
+
+    private LogDescription descriptionAfterChange(String name) throws ServiceException {
+        try {
+            return description(name);
+        } catch (ServiceException e) {
+            throw e.code() == Code.NODE_FAILED
+                    ? new ServiceException.Plain(e.code(), String.valueOf(e.getMessage()), true)
+                    : e;
+        }
+    }
+}

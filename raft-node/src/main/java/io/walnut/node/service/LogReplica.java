@@ -1,0 +1,76 @@
+package io.walnut.node.service;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.CursorState;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * The named logs as this node has applied them. It checks no permissions or quotas, so only the operations of this package call it.
+ * Thread-safe.
+ */
+public interface LogReplica {
+    /** Returns the log, or empty if this node knows no log with that name. */
+    Optional<LogInfo> find(String name);
+
+    /** Returns the same as {@link #find}, with details that take longer to compute. */
+    Optional<LogDetails> details(String name);
+
+    /** Returns the offset of the first record appended at or after a time, or the end of the log. Empty if the log is gone. */
+    Optional<Long> offsetAt(long logId, long timestampMs);
+
+    /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
+    List<LogInfo> list(String prefix, String after, int limit);
+
+    /**
+     * Reads a page of a log. The bytes are verified.
+     *
+     * @param log the log as it was when the call began
+     * @param release takes the tasks that the caller must run when it no longer needs the page, or after a failure
+     * @throws ServiceException if the log was deleted meanwhile, or the offset was trimmed or cannot be read
+     */
+    RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
+
+    /** Returns the cursors of a log, sorted by name. */
+    Map<String, CursorState> cursors(String name);
+
+    /** Returns the writer epoch of a log; 0 if the log is gone. */
+    long writerEpoch(long logId);
+
+    /** Returns the policy of a log; none if the log is gone. */
+    LogPolicy policy(long logId);
+
+    /** Returns the number of records between the start and the end of a log that compactions have removed. */
+    long compactedRecords(long logId);
+
+    /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
+    long recordsFrom(LogInfo log, long offset);
+
+    /** Returns the version of the state, which says which commands every node knows. */
+    int stateVersion();
+
+    /** Returns the index of the last entry that this node has applied. */
+    long appliedIndex();
+
+    /**
+     * Returns why this node's view may be stale, as the predicate of a sentence about the node. Empty while it keeps up with its
+     * group. Cheap.
+     */
+    Optional<String> stale();
+
+    /** Completes when this node has applied everything that any node had acknowledged before the call. */
+    CompletableFuture<?> readBarrier();
+
+    /** Tells the listener which logs change, and when a snapshot has replaced all of them. */
+    void addListener(LogIndex.Listener listener);
+
+    void removeListener(LogIndex.Listener listener);
+}

@@ -1,0 +1,80 @@
+package io.walnut.node.service;
+
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
+
+/**
+ * The service layer of a node. All protocols share one instance, and therefore its quotas and metrics. Thread-safe.
+ *
+ * <p>To add a protocol, authenticate each request, describe it in a {@link CallContext}, call one of the operations, and translate
+ * the result or the {@link ServiceException}.
+ */
+public final class NodeService implements AutoCloseable {
+    private final AppendOperations appends;
+    private final ReadOperations reads;
+    private final LogOperations logs;
+    private final CursorOperations cursors;
+    private final ProducerOperations producers;
+    private final TailWaiters tails;
+    private final Supplier<NodeStatus> status;
+
+    /**
+     * Starts the thread that wakes tails.
+     *
+     * @param compaction compacts the log with an id by key, up to its current end
+     */
+    public NodeService(
+            LogReplica replica,
+            LogLeader leader,
+            LongFunction<CompletableFuture<?>> compaction,
+            Supplier<NodeStatus> status,
+            NodeConfig config,
+            NodeMetrics metrics) {
+        BoundedWait wait = new BoundedWait(config.append().timeout());
+        LogLookup lookup = new LogLookup(replica, leader, wait);
+        Quotas quotas = new Quotas(config.quota(), config.catchUpBytes(), metrics);
+        CallRunner calls = new CallRunner(quotas);
+        this.status = status;
+        this.tails = new TailWaiters(replica);
+        this.appends = new AppendOperations(replica, leader, lookup, wait, quotas, config, metrics);
+        this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
+        this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
+        this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
+        this.producers = new ProducerOperations(leader, lookup, wait, calls);
+    }
+
+    public AppendOperations appends() {
+        return appends;
+    }
+
+    public ReadOperations reads() {
+        return reads;
+    }
+
+    public LogOperations logs() {
+        return logs;
+    }
+
+    public CursorOperations cursors() {
+        return cursors;
+    }
+
+    public ProducerOperations producers() {
+        return producers;
+    }
+
+    /** Returns the status of this node. It names a log only if the caller may describe it. Does not count towards quotas. */
+    public NodeStatus status(CallContext call) throws ServiceException {
+        call.authorize(ServiceOperation.STATUS, "");
+        return status.get().showingOnly(log -> call.may(ServiceOperation.DESCRIBE, log));
+    }
+
+    /** Ends all tails, now and in the future, because the node is stopping. Other operations continue to work. Idempotent. */
+    @Override
+    public void close() {
+        tails.close();
+    }
+}

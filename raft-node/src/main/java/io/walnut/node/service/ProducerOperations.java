@@ -1,0 +1,61 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Result;
+
+/** Opens, removes and resolves the producers by which a log recognises retries. Thread-safe. */
+public final class ProducerOperations {
+    private final LogLeader leader;
+    private final LogLookup lookup;
+    private final BoundedWait wait;
+    private final CallRunner calls;
+
+    ProducerOperations(LogLeader leader, LogLookup lookup, BoundedWait wait, CallRunner calls) {
+        this.leader = leader;
+        this.lookup = lookup;
+        this.wait = wait;
+        this.calls = calls;
+    }
+
+    /**
+     * Begins a new epoch of a producer, or removes the producer.
+     *
+     * @param logId {@link Command#ANY_LOG} matches every log of the name
+     */
+    public Result.Opened open(CallContext call, String log, long logId, long producerId, int epoch, boolean remove)
+            throws ServiceException {
+        ServiceOperation operation = remove ? ServiceOperation.REMOVE_PRODUCER : ServiceOperation.OPEN_PRODUCER;
+        return calls.run(call, operation, log, () -> {
+            leader.requireLeader();
+            if (producerId == 0) {
+                throw ServiceException.invalid("producer_id must not be 0");
+            }
+            if (epoch < 0) {
+                throw ServiceException.invalid(
+                        "epoch is " + Integer.toUnsignedString(epoch) + "; expected at most " + Integer.MAX_VALUE);
+            }
+            long id = lookup.atLeader(call, log, logId).id();
+            return (Result.Opened)
+                    wait.forChange(call, leader.apply(new Command.OpenProducer(id, producerId, epoch, remove)));
+        });
+    }
+
+    /** Ends the epoch of a batch whose outcome is unknown, and returns how many records of that epoch were appended. */
+    public long resolve(CallContext call, String log, NewBatch.Stamp stamp) throws ServiceException {
+        return calls.run(call, ServiceOperation.RESOLVE_PRODUCER, log, () -> {
+            leader.requireLeader();
+            if (stamp.producerId() == 0) {
+                throw ServiceException.invalid("producer_id is 0; expected the stamp of the batch to resolve");
+            }
+            if (stamp.epoch() == -1) {
+                throw ServiceException.invalid(
+                        "epoch 4294967295 is the last one and cannot be ended; send the batch again instead");
+            }
+            long beganAt = stamp.beganAt().orElse(0);
+            ArgumentChecks.checkOffset(beganAt);
+            Command resolve = new Command.ResolveProducer(
+                    lookup.atLeader(call, log, Command.ANY_LOG).id(), stamp.producerId(), stamp.epoch(), beganAt);
+            return ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
+        });
+    }
+}

@@ -1,0 +1,129 @@
+package io.walnut.node.service;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** Reads and tails logs. Any member serves these operations. Thread-safe. */
+public final class ReadOperations {
+    private final LogReplica replica;
+    private final LogLookup lookup;
+    private final CallRunner calls;
+    private final Quotas quotas;
+    private final TailWaiters tails;
+    private final NodeMetrics metrics;
+
+    ReadOperations(
+            LogReplica replica,
+            LogLookup lookup,
+            CallRunner calls,
+            Quotas quotas,
+            TailWaiters tails,
+            NodeMetrics metrics) {
+        this.replica = replica;
+        this.lookup = lookup;
+        this.calls = calls;
+        this.quotas = quotas;
+        this.tails = tails;
+        this.metrics = metrics;
+    }
+
+    /**
+     * Sends the records from an offset up to one of the limits, or up to the end that the log had when the call began. Returns when
+     * they are sent or the sink is cancelled.
+     *
+     * @param maxRecords 0 or less for no limit
+     * @param maxBytes 0 or less for no limit
+     */
+    public void read(CallContext call, ReadSpec spec, long maxRecords, long maxBytes, ReadSink sink)
+            throws ServiceException {
+        LogInfo log = open(call, spec);
+        try (ReadSession session = session(call, spec, sink)) {
+            session.read(log, maxRecords > 0 ? maxRecords : Long.MAX_VALUE, maxBytes > 0 ? maxBytes : Long.MAX_VALUE);
+        }
+    }
+
+    /**
+     * Sends the records from an offset on, and then each new batch. Returns when the sink is cancelled or a sealed log is read to its
+     * end. A tail that is linearizable or demands freshness fails when it has sent everything and this node's view may be stale, so
+     * that the client continues at another node.
+     *
+     * @param heartbeatMs the longest time without a page; 0 for no limit
+     */
+    public void tail(CallContext call, ReadSpec spec, long heartbeatMs, ReadSink sink) throws ServiceException {
+        LogInfo log = open(call, spec);
+        metrics.tails.increment();
+        try (ReadSession session = session(call, spec, sink)) {
+            session.tail(log, heartbeatMs, tails);
+        } finally {
+            metrics.tails.decrement();
+        }
+    }
+
+    /** Returns a log for {@link #fetch}. Counts as one request, which includes the fetch. */
+    public LogInfo open(CallContext call, String name, Consistency consistency) throws ServiceException {
+        return calls.run(
+                call, ServiceOperation.READ, name, () -> lookup.find(call, name, Command.ANY_LOG, consistency));
+    }
+
+    /**
+     * Reads one page, for protocols that answer each request with one response. Skips compacted records, and does not wait for new
+     * ones. A page has at least one batch if there is one, even if that exceeds a limit.
+     *
+     * @param log from {@link #open}
+     * @param release takes the tasks that the caller must run when it no longer needs the page, or after a failure
+     * @throws ServiceException.Overloaded if a quota would delay the read for too long
+     */
+    public RecordPage fetch(
+            CallContext call, LogInfo log, long fromOffset, long maxRecords, long maxBytes, Consumer<Runnable> release)
+            throws ServiceException {
+        call.authorize(ServiceOperation.READ, log.name());
+        LogLookup.checkWithin(log, fromOffset);
+        if (fromOffset == log.endOffset()) {
+            return RecordPage.empty(fromOffset);
+        }
+        MeteredReader reader = new MeteredReader(replica, quotas, metrics, call);
+        RecordPage page = reader.read(
+                log, new PageReader.Query(fromOffset, log.endOffset(), maxRecords, maxBytes, null), release);
+        if (page == null) {
+            throw quotas.refuseRead();
+        }
+        reader.delivered(page);
+        return page;
+    }
+
+    /** Returns the offset of the first record that was appended at or after a time, or the end of the log. */
+    public long findOffset(CallContext call, String name, long timestampMs, Consistency consistency)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.READ, name, () -> {
+            LogInfo log = lookup.find(call, name, Command.ANY_LOG, consistency);
+            return LogLookup.fromIndex(name, () -> replica.offsetAt(log.id(), timestampMs));
+        });
+    }
+
+    /** Returns why this node's view may be stale, as the predicate of a sentence about the node. Empty while it keeps up. */
+    public Optional<String> stale() {
+        return replica.stale();
+    }
+
+    private LogInfo open(CallContext call, ReadSpec spec) throws ServiceException {
+        return calls.run(call, ServiceOperation.READ, spec.log(), () -> {
+            if (spec.freshness() != null) {
+                lookup.require(call, spec.freshness());
+            }
+            LogInfo log = lookup.findUpTo(call, spec.log(), spec.logId(), spec.fromOffset(), spec.consistency());
+            if (spec.filter() != null) {
+                spec.filter().check();
+            }
+            return log;
+        });
+    }
+
+    private ReadSession session(CallContext call, ReadSpec spec, ReadSink sink) {
+        return new ReadSession(replica, new MeteredReader(replica, quotas, metrics, call), call, spec, sink);
+    }
+}

@@ -1,0 +1,39 @@
+package io.walnut.node.service;
+
+import io.walnut.node.security.Permission;
+
+/** The operations of the service layer: which permission each needs, and whether the audit log records it. */
+public enum ServiceOperation {
+    APPEND(Permission.APPEND, false),
+    READ(Permission.READ, false),
+    DESCRIBE(Permission.DESCRIBE, false),
+    /** Needs this permission on at least one log, because an empty list would hide a mistake in the access file. */
+    LIST(Permission.DESCRIBE, false),
+    CREATE(Permission.CREATE, true),
+    ALTER(Permission.ALTER, true),
+    SEAL(Permission.ALTER, true),
+    COMPACT(Permission.ALTER, true),
+    FENCE(Permission.APPEND, true),
+    TRIM(Permission.TRIM, true),
+    DELETE(Permission.DELETE, true),
+    MOVE_CURSOR(Permission.CONSUME, false),
+    LEASE_CURSOR(Permission.CONSUME, false),
+    REMOVE_CURSOR(Permission.CONSUME, true),
+    OPEN_PRODUCER(Permission.APPEND, false),
+    RESOLVE_PRODUCER(Permission.APPEND, false),
+    REMOVE_PRODUCER(Permission.APPEND, true),
+    STATUS(Permission.STATUS, false),
+    METRICS(Permission.METRICS, false),
+    /** A call for operators that changes nothing. */
+    INSPECT_CLUSTER(Permission.ADMIN, false),
+    /** Any other call for operators. */
+    CHANGE_CLUSTER(Permission.ADMIN, true);
+
+    final Permission permission;
+    final boolean audited;
+
+    ServiceOperation(Permission permission, boolean audited) {
+        this.permission = permission;
+        this.audited = audited;
+    }
+}

@@ -1,0 +1,174 @@
+package io.walnut.node.service.cluster;
+
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.raft.MemberReports;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.SegmentMap;
+import io.walnut.node.raft.health.RaftStatus;
+import io.walnut.node.raft.members.Member;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.NodeStatus;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.LogIndex;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Describes this node and its group. No operation needs a leader. Thread-safe. */
+public final class ClusterOperations {
+    private final RaftGroupNode group;
+    private final MemberReports reports;
+    private final NodeConfig config;
+    private final String version;
+    private final long startedMs;
+
+    /** A member of the group. */
+    public record MemberEntry(String id, String state, String clientAddress, String peerAddress) {}
+
+    /** An alarm that is active, or that an operator has cleared. */
+    public record AlarmEntry(String node, String kind, long sinceMs, boolean cleared, String advice) {}
+
+    /** The files of this node's WAL. */
+    public record WalLayout(long startLsn, long neededLsn, long snapshotIndex, long endLsn, List<SegmentRun> runs) {}
+
+    /** Adjacent segments of the same kind. */
+    public record SegmentRun(String kind, long fromLsn, long toLsn, long bytes, int files) {}
+
+    public ClusterOperations(
+            RaftGroupNode group, MemberReports reports, NodeConfig config, String version, InstantSource clock) {
+        this.group = group;
+        this.reports = reports;
+        this.config = config;
+        this.version = version;
+        this.startedMs = clock.millis();
+    }
+
+    /** Returns the members, for the node's own use or for a caller that is authorized for {@link ServiceOperation#STATUS}. */
+    public List<MemberEntry> members() {
+        return group.members().stream()
+                .map(member -> new MemberEntry(
+                        member.id(), member.state().text(), member.clientAddress(), member.peerAddress()))
+                .toList();
+    }
+
+    public List<AlarmEntry> alarms(CallContext call) throws ServiceException {
+        call.authorize(ServiceOperation.INSPECT_CLUSTER, "");
+        return group.alarms().board().all().stream()
+                .map(alarm -> new AlarmEntry(
+                        alarm.node(),
+                        alarm.kind().toString(),
+                        alarm.sinceMs(),
+                        alarm.cleared(),
+                        alarm.kind().advice()))
+                .toList();
+    }
+
+    /** Returns the segments of this node, merged into about {@code maxRuns} runs. */
+    public WalLayout segments(CallContext call, int maxRuns) throws ServiceException {
+        call.authorize(ServiceOperation.INSPECT_CLUSTER, "");
+        SegmentMap map = SegmentMap.of(group)
+                .orElseThrow(() -> ServiceException.unavailable("this node has no open WAL"))
+                .condensed(maxRuns);
+        List<SegmentRun> runs = map.pieces().stream()
+                .map(piece -> new SegmentRun(
+                        lower(piece.kind()), piece.fromLsn(), piece.toLsn(), piece.bytes(), piece.files()))
+                .toList();
+        return new WalLayout(map.startLsn(), map.neededLsn(), atLeastZero(group.latestSnapshot()), map.endLsn(), runs);
+    }
+
+    /** Sets the report that other members get from this one. The supplier must not wait for the disk. */
+    public void serveReport(Supplier<byte[]> report) {
+        reports.answerWith(report);
+    }
+
+    /** Asks another member for its report. Code that depends on the future must not block. */
+    public CompletableFuture<byte[]> requestReport(String member) {
+        return reports.ask(group, member);
+    }
+
+    /** Returns the complete status, which may name any log. For a caller, use {@link NodeService#status}. */
+    public NodeStatus unfilteredStatus() {
+        RaftStatus status = group.status();
+        Map<String, Long> matches = new HashMap<>(status.matchIndexes());
+        matches.putAll(group.membership().matchIndexes());
+        if (status.role() == RaftStatus.Role.LEADER) {
+            matches.put(status.nodeId(), status.durableIndex());
+        }
+        String ownRole = lower(status.role());
+        List<NodeStatus.MemberProgress> members = new ArrayList<>();
+        for (Member member : group.members()) {
+            String role = member.votes() ? roleOfVoter(member.id(), status) : lower(RaftStatus.Role.LEARNER);
+            if (member.id().equals(status.nodeId()) && status.healthy()) {
+                ownRole = role;
+            }
+            members.add(new NodeStatus.MemberProgress(
+                    member.id(),
+                    member.clientAddress(),
+                    member.peerAddress(),
+                    role,
+                    activeAlarms(member.id()),
+                    atLeastZero(matches.getOrDefault(member.id(), 0L))));
+        }
+        return new NodeStatus(
+                config.clusterId(),
+                config.nodeId(),
+                version,
+                startedMs,
+                ownRole,
+                status.term(),
+                status.leader().orElse(""),
+                atLeastZero(status.commitIndex()),
+                atLeastZero(status.appliedIndex()),
+                atLeastZero(status.firstIndex()),
+                atLeastZero(status.durableIndex()),
+                atLeastZero(status.snapshotIndex()),
+                group.storageFull().isPresent(),
+                group.slowDisk().isPresent(),
+                status.whyNotReady(group.isReadyLeader()).orElse(""),
+                group.damagedPlaces(),
+                LogIndex.VERSION,
+                diskSpace(),
+                members);
+    }
+
+    private NodeStatus.@Nullable DiskSpace diskSpace() {
+        return group.walSize()
+                .map(size -> new NodeStatus.DiskSpace(
+                        size.bytes(),
+                        size.unneededBytes(),
+                        group.freeDiskBytes(),
+                        group.logs().pages().index().oldestLog().orElse("")))
+                .orElse(null);
+    }
+
+    private List<String> activeAlarms(String id) {
+        return group.alarms().board().active().stream()
+                .filter(alarm -> alarm.node().equals(id))
+                .map(alarm -> alarm.kind().toString())
+                .toList();
+    }
+
+    private static String roleOfVoter(String id, RaftStatus status) {
+        return id.equals(status.nodeId())
+                ? lower(status.role())
+                : status.leader()
+                        .map(leader -> leader.equals(id) ? "leader" : "follower")
+                        .orElse("unknown");
+    }
+
+    private static String lower(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT);
+    }
+
+    private static long atLeastZero(long index) {
+        return Math.max(0, index);
+    }
+}

@@ -1,0 +1,215 @@
+package io.walnut.node.service.group;
+
+import io.walnut.node.append.AppendBatcher;
+import io.walnut.node.append.CommandLog;
+import io.walnut.node.append.CommandRefusedException;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.clock.ClusterClock;
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.CreatedLog;
+import io.walnut.node.service.LogLeader;
+import io.walnut.node.service.LogReplica;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/** Changes the named logs through this node's member of the Raft group, if the disks and the heaps have space for the change. */
+public final class GroupLeader implements LogLeader, AutoCloseable {
+    private final RaftGroupNode group;
+    private final LogReplica replica;
+    private final String nodeId;
+    private final CommandLog commands;
+    private final AppendBatcher<Result.AppendOutcome> batcher;
+    private final FreeSpaceGuard freeSpace;
+    private final HeapGuard heap;
+
+    public GroupLeader(RaftGroupNode group, LogReplica replica, NodeConfig config, NodeMetrics metrics) {
+        this.group = group;
+        this.replica = replica;
+        this.nodeId = config.nodeId();
+        this.commands = new CommandLog(group, metrics);
+        this.batcher = new AppendBatcher<>(
+                commands,
+                new AppendBatcher.Bounds(
+                        config.append().inFlightEntries(),
+                        config.limits().entryBytes(),
+                        config.limits().inFlightBytes()),
+                metrics);
+        this.freeSpace = new FreeSpaceGuard(group::storageFull, config.segmentBytes());
+        this.heap = new HeapGuard(
+                group.logs().pages()::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
+    }
+
+    public AppendBatcher<?> batcher() {
+        return batcher;
+    }
+
+    public FreeSpaceGuard freeSpace() {
+        return freeSpace;
+    }
+
+    public HeapGuard heap() {
+        return heap;
+    }
+
+    @Override
+    public void requireLeader() throws ServiceException {
+        if (!group.isReadyLeader()) {
+            Optional<String> leader = group.leader();
+            if (leader.filter(nodeId::equals).isPresent()) {
+                throw ServiceException.unavailable("node " + nodeId + " is the new leader, but not ready yet");
+            }
+            throw ServiceException.notLeader(nodeId, leader);
+        }
+        Optional<String> stale = group.stale();
+        if (stale.isPresent()) {
+            throw ServiceException.askAnotherNode(nodeId, stale.get());
+        }
+    }
+
+    @Override
+    public CompletableFuture<AppendReceipt> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
+        try {
+            freeSpace.check();
+            heap.check(batch);
+        } catch (ServiceException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        return batcher.append(batch, deadlineNanos, admitted).handle((outcome, failure) -> {
+            if (failure != null) {
+                throw explained(failure);
+            }
+            try {
+                return AppendReceipt.of(outcome, batch.logId(), replica);
+            } catch (ServiceException e) {
+                throw new CompletionException(e);
+            }
+        });
+    }
+
+    @Override
+    public CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent) {
+        try {
+            freeSpace.check();
+        } catch (ServiceException full) {
+            return createWhileFull(name, ifAbsent, full);
+        }
+        long nowMs;
+        try {
+            nowMs = nowMs();
+        } catch (ServiceException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        Command create = settings.values().stream().allMatch(value -> value == 0)
+                ? new Command.Create(nowMs, name)
+                : new Command.Configure(nowMs, name, Command.ANY_LOG, true, settings);
+        return change(create).thenApply(log -> new CreatedLog(log, true)).exceptionally(failure -> {
+            if (ifAbsent
+                    && failure.getCause() instanceof ServiceException refused
+                    && refused.code() == Code.LOG_EXISTS) {
+                return new CreatedLog(
+                        replica.find(name).orElseThrow(() -> new CompletionException(ServiceException.notFound(name))),
+                        false);
+            }
+            throw new CompletionException(failure);
+        });
+    }
+
+    /** Answers for a log that exists without writing an entry. The barrier keeps a deposed leader from answering wrongly. */
+    private CompletableFuture<CreatedLog> createWhileFull(String name, boolean ifAbsent, ServiceException full) {
+        if (replica.find(name).isEmpty()) {
+            return CompletableFuture.failedFuture(full);
+        }
+        return replica.readBarrier().handle((_, failure) -> {
+            // A failed barrier has changed nothing, so it must not look like an unknown outcome.
+            LogInfo log =
+                    replica.find(name).filter(_ -> failure == null).orElseThrow(() -> new CompletionException(full));
+            if (!ifAbsent) {
+                throw new CompletionException(
+                        ServiceException.of(Code.LOG_EXISTS, "log '" + name + "' already exists"));
+            }
+            return new CreatedLog(log, false);
+        });
+    }
+
+    @Override
+    public CompletableFuture<LogInfo> change(Command command) {
+        return submit(command).thenApply(result -> ((Result.Done) result).log());
+    }
+
+    @Override
+    public CompletableFuture<Result> apply(Command command) throws ServiceException {
+        freeSpace.check(command);
+        return submit(command);
+    }
+
+    /**
+     * Applies a command even if the disks are full. The future fails if a heap has no space for the command, if some nodes may not know
+     * it, or if it is rejected as a whole.
+     */
+    public CompletableFuture<Result> submit(Command command) {
+        try {
+            heap.check(command);
+        } catch (ServiceException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        return commands.submit(command).handle((result, failure) -> {
+            if (failure != null) {
+                throw explained(failure);
+            }
+            if (result instanceof Result.Rejected(Result.Rejection rejection)) {
+                throw new CompletionException(ServiceException.rejected(rejection));
+            }
+            return result;
+        });
+    }
+
+    /** Replaces a refusal of the command log with an error for the client, and passes other failures on. */
+    private CompletionException explained(Throwable failure) {
+        Throwable cause = ServiceException.unwrap(failure);
+        if (!(cause instanceof CommandRefusedException refused)) {
+            return new CompletionException(cause);
+        }
+        return new CompletionException(
+                switch (refused.reason()) {
+                    case UNSUPPORTED ->
+                        ServiceException.unavailable(
+                                "not every node is known to support this: start all nodes, and upgrade those with an older version");
+                    case NO_CLUSTER_TIME -> whyNoTime();
+                });
+    }
+
+    @Override
+    public long nowMs() throws ServiceException {
+        return time().millis();
+    }
+
+    /** Returns the time of the cluster. Blocks and fails like {@link #nowMs}. */
+    public ClusterClock.Time time() throws ServiceException {
+        return group.clock().await().orElseThrow(this::whyNoTime);
+    }
+
+    private ServiceException whyNoTime() {
+        try {
+            requireLeader();
+        } catch (ServiceException e) {
+            return e;
+        }
+        return ServiceException.askAnotherNode(nodeId, "has not heard the clocks of a majority");
+    }
+
+    @Override
+    public void close() {
+        batcher.close();
+    }
+}

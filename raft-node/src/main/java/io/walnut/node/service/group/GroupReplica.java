@@ -1,0 +1,172 @@
+package io.walnut.node.service.group;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.raft.LogView;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.service.LogReplica;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.CursorState;
+import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/** Reads the named logs from this node's member of the Raft group. */
+public final class GroupReplica implements LogReplica {
+    private final RaftGroupNode group;
+    private final LogView view;
+    private final PageReader pages;
+    private final String nodeId;
+
+    public GroupReplica(RaftGroupNode group, String nodeId) {
+        this.group = group;
+        this.view = group.logs();
+        this.pages = view.pages();
+        this.nodeId = nodeId;
+    }
+
+    @Override
+    public Optional<LogInfo> find(String name) {
+        return view.describe(name);
+    }
+
+    @Override
+    public Optional<LogDetails> details(String name) {
+        return view.details(name);
+    }
+
+    @Override
+    public Optional<Long> offsetAt(long logId, long timestampMs) {
+        return view.offsetAt(logId, timestampMs);
+    }
+
+    @Override
+    public List<LogInfo> list(String prefix, String after, int limit) {
+        return view.list(prefix, after, limit);
+    }
+
+    @Override
+    public RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException {
+        try {
+            return view.pages(release).read(log.id(), query).orElseThrow(() -> gone(log, query.fromOffset()));
+        } catch (PageReader.UnreadableException e) {
+            throw unreadable(log, query.fromOffset(), e);
+        }
+    }
+
+    /** A concurrent trim or deletion may have removed the batch. Any other reason is a failure of this node. */
+    private ServiceException unreadable(LogInfo log, long offset, PageReader.UnreadableException failure) {
+        if (current(log).filter(now -> now.startOffset() <= offset).isEmpty()) {
+            return gone(log, offset);
+        }
+        String message = "this node cannot read offset " + offset + " from its disk: " + failure.getMessage();
+        return failure.getCause() instanceof WalCorruptException || failure.getCause() instanceof AcceptedLossException
+                ? new ServiceException.Damaged(
+                        message,
+                        offset,
+                        failure.endOffset,
+                        nodeId,
+                        group.members().size())
+                : ServiceException.of(Code.NODE_FAILED, message);
+    }
+
+    /** Returns the reason why an offset that the log had when the call began is missing now. */
+    private ServiceException gone(LogInfo log, long offset) {
+        Optional<LogInfo> now = current(log);
+        if (now.isEmpty()) {
+            return ServiceException.deleted(log.name());
+        }
+        if (offset < now.get().startOffset()) {
+            return ServiceException.trimmed(
+                    log.name(), offset, now.get().startOffset(), now.get().endOffset());
+        }
+        return ServiceException.unavailable(
+                "this node installed a snapshot while log '" + log.name() + "' was being read; try again");
+    }
+
+    /** Returns the current state of the same log. */
+    private Optional<LogInfo> current(LogInfo log) {
+        return find(log.name()).filter(found -> found.id() == log.id());
+    }
+
+    @Override
+    public Map<String, CursorState> cursors(String name) {
+        return view.cursors(name);
+    }
+
+    @Override
+    public long writerEpoch(long logId) {
+        return pages.index().writerEpoch(logId);
+    }
+
+    @Override
+    public LogPolicy policy(long logId) {
+        return pages.index().policy(logId);
+    }
+
+    @Override
+    public long compactedRecords(long logId) {
+        return pages.index()
+                .span(logId, 0, 0)
+                .map(span -> span.compaction().removed().offsets())
+                .orElse(0L);
+    }
+
+    @Override
+    public long recordsFrom(LogInfo log, long offset) {
+        return pages.index()
+                .span(log.id(), 0, 0)
+                .map(now -> {
+                    long from =
+                            Math.min(log.endOffset(), Math.max(offset, now.log().startOffset()));
+                    OffsetRanges removed = now.compaction().removed().within(from, log.endOffset());
+                    return log.endOffset() - from - removed.offsets();
+                })
+                .orElse(0L);
+    }
+
+    @Override
+    public int stateVersion() {
+        return view.version();
+    }
+
+    @Override
+    public long appliedIndex() {
+        return group.appliedIndex();
+    }
+
+    @Override
+    public Optional<String> stale() {
+        return group.stale();
+    }
+
+    @Override
+    public CompletableFuture<?> readBarrier() {
+        // A node that has lost its group fails at once, because the barrier would not complete before the client's
+        // timeout.
+        return group.stale()
+                .<CompletableFuture<?>>map(
+                        why -> CompletableFuture.failedFuture(ServiceException.askAnotherNode(nodeId, why)))
+                .orElseGet(group::readBarrier);
+    }
+
+    @Override
+    public void addListener(LogIndex.Listener listener) {
+        view.addListener(listener);
+    }
+
+    @Override
+    public void removeListener(LogIndex.Listener listener) {
+        view.removeListener(listener);
+    }
+}

@@ -1,0 +1,113 @@
+package io.walnut.node.service.group;
+
+import com.codahale.metrics.Counter;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.HeapLimit;
+import io.walnut.wal.logs.HeapUsage;
+import io.walnut.wal.logs.HeapUsage.Kind;
+import io.walnut.wal.logs.LogIndex;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * Refuses, at the leader, the commands for which the heap of a member has no space. Every member holds the same state, so the
+ * smallest limit counts. A member that is down still counts, because it must load the state when it returns. Thread-safe.
+ */
+public final class HeapGuard {
+    private final Supplier<LogIndex> index;
+    private final MemberLimit own;
+    private final Counter refusals;
+    private final Map<String, Long> heard = new HashMap<>(); // guarded by this
+    private volatile MemberLimit smallest;
+
+    private record MemberLimit(String nodeId, HeapLimit limit) {}
+
+    HeapGuard(Supplier<LogIndex> index, NodeConfig config, long heapBytes, Counter refusals) {
+        this.refusals = refusals;
+        this.index = index;
+        this.own = new MemberLimit(
+                config.nodeId(), new HeapLimit(heapBytes / 100 * config.heap().percent()));
+        this.smallest = own;
+    }
+
+    /**
+     * Records the limits of other members.
+     *
+     * @param limitBytes by id, for those that have just reported one
+     * @param members the ids of all members
+     */
+    public synchronized void heard(Map<String, Long> limitBytes, Collection<String> members) {
+        heard.putAll(limitBytes);
+        heard.keySet().retainAll(members);
+        smallest = heard.entrySet().stream()
+                .filter(member -> member.getValue() < own.limit.bytes())
+                .min(Map.Entry.comparingByValue())
+                .map(member -> new MemberLimit(member.getKey(), new HeapLimit(member.getValue())))
+                .orElse(own);
+    }
+
+    /** Returns the limit of this node. */
+    public HeapLimit ownLimit() {
+        return own.limit;
+    }
+
+    /** Returns the smallest limit of any member. */
+    public HeapLimit smallestLimit() {
+        return smallest.limit;
+    }
+
+    /** Blocks while a snapshot is being loaded. */
+    public HeapUsage usage() {
+        return index.get().heapUsage();
+    }
+
+    void check(Command command) throws ServiceException {
+        MemberLimit member = smallest;
+        refuse(member, member.limit.refuses(index.get(), command));
+    }
+
+    void check(AppendItem batch) throws ServiceException {
+        MemberLimit member = smallest;
+        refuse(member, member.limit.refuses(index.get(), batch));
+    }
+
+    private void refuse(MemberLimit member, Optional<Kind> refused) throws ServiceException {
+        if (refused.isEmpty()) {
+            return;
+        }
+        refusals.inc();
+        Kind kind = refused.get();
+        HeapUsage usage = usage();
+        String items = kind.toString().replace('-', ' ');
+        throw ServiceException.of(
+                Code.HEAP_FULL,
+                "the heap of node " + member.nodeId + " has no room for more " + items + ": the state takes "
+                        + mebibytes(usage.bytes()) + " ("
+                        + mebibytes(usage.of(kind).bytes()) + " for "
+                        + usage.of(kind).count() + " " + items + "), and its limit is "
+                        + mebibytes(member.limit.bytes()) + " (limits.heap-percent); " + advice(kind)
+                        + ", or raise WALNUT_HEAP on every node");
+    }
+
+    private static String advice(Kind kind) {
+        return switch (kind) {
+            case LOGS -> "delete logs that are no longer used";
+            case CURSORS -> "remove cursors that are no longer used";
+            case PRODUCERS -> "reuse clients and appenders, lower producers.idle-time";
+            case COMPACTED_RANGES -> "trim or delete compacted logs";
+            case BATCHES -> "start and upgrade all nodes so that batches can leave the heap, trim logs";
+        };
+    }
+
+    private static String mebibytes(long bytes) {
+        return String.format(Locale.ROOT, "%.1f MiB", bytes / (double) (1 << 20));
+    }
+}
