@@ -13,22 +13,15 @@ import java.util.stream.Collectors;
  *
  * @param unfit why the group cannot rely on a member now, by id, as the predicate of a sentence
  * @param damaged members whose log has damaged places; they are also unfit
- * @param older members whose version cannot follow a change
  */
-record ChangeSafety(Map<String, String> unfit, Set<String> damaged, Set<String> older) {
+record ChangeSafety(Map<String, String> unfit, Set<String> damaged) {
     /**
      * @param behind the members that lack committed entries
      */
     static ChangeSafety of(MemberPoll survey, Set<String> behind) {
-        ChangeSafety fitness = new ChangeSafety(new TreeMap<>(), new TreeSet<>(), new TreeSet<>());
+        ChangeSafety fitness = new ChangeSafety(new TreeMap<>(), new TreeSet<>());
         behind.forEach(id -> fitness.unfit.put(id, "has not caught up"));
-        survey.failures().forEach((id, failure) -> {
-            if (survey.isOlder(id)) {
-                fitness.older.add(id);
-            } else {
-                fitness.unfit.put(id, "does not answer (" + failure + ")");
-            }
-        });
+        survey.failures().forEach((id, failure) -> fitness.unfit.put(id, "does not answer (" + failure + ")"));
         survey.reports().forEach((id, report) -> {
             if (report.damaged()) {
                 fitness.damaged.add(id);
@@ -51,11 +44,6 @@ record ChangeSafety(Map<String, String> unfit, Set<String> damaged, Set<String> 
     }
 
     void requireSafe(MemberList now, MemberList next) throws ChangeRefusedException {
-        List<String> outdated = next.ids().stream().filter(older::contains).toList();
-        if (!outdated.isEmpty()) {
-            throw new ChangeRefusedException("an older version, which cannot change members, runs on "
-                    + String.join(", ", outdated) + "; upgrade all members first");
-        }
         if (!next.ids().containsAll(now.ids())
                 && next.ids().stream().anyMatch(damaged::contains)
                 && next.ids().stream().noneMatch(this::isFit)) {
@@ -76,7 +64,7 @@ record ChangeSafety(Map<String, String> unfit, Set<String> damaged, Set<String> 
                             .isPresent()) {
                 Map<String, String> moved = new HashMap<>(unfit);
                 moved.put(old.id(), "may not answer at its new address");
-                new ChangeSafety(moved, damaged, older).requireMajority(voters);
+                new ChangeSafety(moved, damaged).requireMajority(voters);
             }
         }
         if (voters.size() != now.voters().size()) {

@@ -52,12 +52,6 @@ record MemberPoll(Map<String, MembershipReport> reports, Map<String, String> fai
         return survey;
     }
 
-    /** Whether the node runs a version that refuses the lane or the request. */
-    boolean isOlder(String id) {
-        String failure = failures.getOrDefault(id, "");
-        return failure.contains("is not the greeting") || failure.contains("does not know this request");
-    }
-
     /** Returns the nodes that have refused this one, as those with TLS do unless they know the caller as a member. */
     List<String> turnedAwayBy() {
         return failures.entrySet().stream()

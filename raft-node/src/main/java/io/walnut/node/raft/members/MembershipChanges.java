@@ -243,10 +243,7 @@ public final class MembershipChanges {
     private ChangeSafety fitness(MemberList now) throws SubmitException, InterruptedException {
         MemberPoll survey = MemberPoll.of(view, now.ids());
         long needed = view.committed();
-        boolean _ = await(
-                TO_CATCH_UP,
-                () -> behind(now, needed).stream()
-                        .noneMatch(id -> survey.reports().containsKey(id) || survey.isOlder(id)));
+        boolean _ = await(TO_CATCH_UP, () -> behind(now, needed).stream().noneMatch(survey.reports()::containsKey));
         survey.reports().put(view.self, ownReport.get());
         ChangeSafety fitness = ChangeSafety.of(survey, behind(now, needed));
         if (!view.division().getInfo().isLeaderReady()) {

@@ -60,7 +60,7 @@ final class PeerDiscovery {
         }
         if (now != null && !reached) {
             MemberPoll survey = MemberPoll.of(view, List.of(now.id()));
-            reached = survey.failures().isEmpty() || survey.isOlder(now.id());
+            reached = survey.failures().isEmpty();
             unreachable = reached || ++failures < FAILURES_TO_REPORT
                     ? null
                     : "this node cannot reach its leader " + now.id() + " at " + now.peerAddress() + " ("

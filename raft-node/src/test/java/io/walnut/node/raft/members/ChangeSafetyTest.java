@@ -45,26 +45,14 @@ class ChangeSafetyTest {
 
     @Test
     void theLastUndamagedMemberStaysEvenIfItIsALearner() {
-        ChangeSafety fitness =
-                new ChangeSafety(Map.of("a", "is damaged", "b", "is damaged"), Set.of("a", "b"), Set.of());
+        ChangeSafety fitness = new ChangeSafety(Map.of("a", "is damaged", "b", "is damaged"), Set.of("a", "b"));
         assertThatThrownBy(
                         () -> fitness.requireSafe(THREE.with(member("c").as(Member.State.LEARNER)), THREE.without("c")))
                 .hasMessageContaining("last good copy");
     }
 
     @Test
-    void aMemberOfAnOlderVersionBlocksEveryChangeButItsRemoval() throws ChangeRefusedException {
-        ChangeSafety fitness = ChangeSafety.of(
-                new MemberPoll(
-                        Map.of(), Map.of("c", "refused: the first message is not the greeting of a Walnut node")),
-                Set.of());
-        fitness.requireSafe(THREE, THREE.without("c"));
-        assertThatThrownBy(() -> fitness.requireSafe(THREE, THREE.without("b")))
-                .hasMessageContaining("upgrade all members");
-    }
-
-    @Test
-    void aLogOfAnOlderVersionIsNotTakenForOneThatWasAlwaysAlone() {
+    void aLogOfTheFirstReleaseIsNotTakenForOneThatWasAlwaysAlone() {
         MemberList stamped = new MemberList(5, "", 0, false, List.of(member("a"))).at(6);
         assertThat(stamped.history()).isNotEmpty();
         assertThat(stamped.solitary()).isFalse();
