@@ -13,6 +13,7 @@ import io.walnut.node.raft.health.SyncTimes;
 import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Membership;
+import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.snapshot.SnapshotTimer;
 import io.walnut.node.raft.snapshot.UnfinishedTransfers;
@@ -39,6 +40,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.Consumer;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -118,8 +120,10 @@ final class GroupStart {
                 options.peers(),
                 options.seeds(),
                 directory,
+                options.guard(),
                 lostEntries,
-                storage.maintenance()::damageFacts,
+                new Membership.LocalHealth(
+                        storage.maintenance()::damageFacts, storage.maintenance()::damagedPlaces, this::healthProblem),
                 watchdog::fail);
 
         this.freeSpace = new FreeSpaceMonitor(
@@ -129,6 +133,10 @@ final class GroupStart {
                 System::nanoTime);
         this.health = new MemberHealth(
                 nodeId, freeSpace, syncs, storage.maintenance(), members::votingProblem, options.guard());
+    }
+
+    private Optional<String> healthProblem() {
+        return health.missingEntries().or(health::storageFull).or(health::slowDisk);
     }
 
     private RaftGroupNode run() throws IOException {
@@ -157,7 +165,7 @@ final class GroupStart {
     private WalnutRpc.Setup transport() {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), groupId));
-        interceptors.addAll(members.interceptors(options.guard()));
+        interceptors.addAll(members.interceptors());
         interceptors.add(AccessFilePoll.answers(options.guard()));
         interceptors.add(new UnfinishedTransfers(storage.snapshots().getTmpDir().toPath()));
         SnapshotReceiver receiver = storage.snapshots().receiver();
@@ -184,7 +192,7 @@ final class GroupStart {
     private RaftServer.Division startRatis(RaftServer server) throws IOException {
         RaftServer.Division division = server.getDivision(groupId);
         created = division;
-        members.attach(division, options.guard());
+        members.attach(division);
         server.start();
         if (!(division.getRaftLog() instanceof WalRaftLog) && !GroupStorage.usesStockLog()) {
             throw new IllegalStateException(
@@ -208,7 +216,8 @@ final class GroupStart {
         IndexThread index = state instanceof LogsState logs
                 ? new IndexThread(options.nodeId(), logs, storage.snapshots(), freeSpace::freeBytes)
                 : null;
-        RaftGroupNode node = new RaftGroupNode(this, server, division, leadership, watch, index);
+        MembershipChanges changes = members.start(leadership::transfer);
+        RaftGroupNode node = new RaftGroupNode(this, server, division, leadership, changes, watch, index);
         SnapshotTimer snapshotTimer = new SnapshotTimer(
                 options.nodeId(),
                 options.snapshots().everyBytes(),
@@ -224,12 +233,8 @@ final class GroupStart {
                 new LeadershipPolicy(leadership),
                 new AlarmWatch(division, health, node::hasFutureTime));
 
-        members.started(
-                () -> health.missingEntries().or(health::storageFull).or(health::slowDisk),
-                storage.maintenance()::damagedPlaces,
-                leadership::transfer);
         if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
-            new PeriodicTask("check the membership", members::look)
+            new PeriodicTask("check the membership", () -> members.poll(changes))
                     .scheduleInOwnThread(timer, Duration.ZERO, () -> SECOND);
         }
         storage.startMaintenance(division, members::historyInLog);

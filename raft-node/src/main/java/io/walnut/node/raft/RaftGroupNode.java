@@ -11,6 +11,7 @@ import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.health.Watchdog;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
+import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.AppliedSignal;
@@ -64,6 +65,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
     private final Membership membership;
+    private final MembershipChanges membershipChanges;
     private final MemberWatch watch;
     private final MemberHealth health;
     private final ClusterClock clock;
@@ -79,6 +81,7 @@ public final class RaftGroupNode implements AutoCloseable {
             RaftServer server,
             RaftServer.Division division,
             Leadership leadership,
+            MembershipChanges membershipChanges,
             MemberWatch watch,
             @Nullable IndexThread indexThread) {
         this.options = parts.options;
@@ -89,6 +92,7 @@ public final class RaftGroupNode implements AutoCloseable {
         this.watchdog = parts.watchdog;
         this.health = parts.health;
         this.membership = parts.members;
+        this.membershipChanges = membershipChanges;
         this.server = server;
         this.division = division;
         this.leadership = leadership;
@@ -252,7 +256,7 @@ public final class RaftGroupNode implements AutoCloseable {
         }
         Optional<String> late = info.getLeaderId() == null ? Optional.empty() : stale().map(why -> "this node " + why);
         return Stream.concat(
-                        options.guard().whyNotReady().or(membership::trouble).or(this::missingEntries).stream(),
+                        options.guard().whyNotReady().or(membership::problem).or(this::missingEntries).stream(),
                         slowDisk().or(() -> late).stream())
                 .toList();
     }
@@ -269,6 +273,10 @@ public final class RaftGroupNode implements AutoCloseable {
 
     public Membership membership() {
         return membership;
+    }
+
+    public MembershipChanges membershipChanges() {
+        return membershipChanges;
     }
 
     /** Peer id of the leader that this member knows. Cheap. */

@@ -51,14 +51,14 @@ class LearnersTest {
         return cluster;
     }
 
-    private static MembershipChanges orders(LoopbackCluster cluster) {
-        return cluster.node(cluster.awaitLeader()).membership().orders();
+    private static MembershipChanges changes(LoopbackCluster cluster) {
+        return cluster.node(cluster.awaitLeader()).membershipChanges();
     }
 
-    /** Repeats an order until the node knows of that many voters. On a busy machine, a member may seem to lag. */
-    private static void order(RaftGroupNode node, int voters, Callable<?> order) {
+    /** Repeats a membership change until the node knows of that many voters. On a busy machine, a member may seem to lag. */
+    private static void change(RaftGroupNode node, int voters, Callable<?> change) {
         await(voters + " voters", () -> {
-            FutureTask<?> attempt = new FutureTask<>(order);
+            FutureTask<?> attempt = new FutureTask<>(change);
             Thread.startVirtualThread(attempt);
             await("an answer", () -> attempt.isDone() || voters(node) == voters);
             return voters(node) == voters;
@@ -74,7 +74,7 @@ class LearnersTest {
         try (LoopbackCluster cluster = start(3)) {
             RaftGroupNode leader = cluster.node(cluster.awaitLeader());
             String learner = cluster.aFollower();
-            order(cluster.node(learner), 2, () -> orders(cluster).drain(learner));
+            change(cluster.node(learner), 2, () -> changes(cluster).drain(learner));
             assertThat(leader.status().matchIndexes()).hasSize(1).doesNotContainKey(learner);
             cluster.stop(leader.status().matchIndexes().keySet().iterator().next());
 
@@ -94,9 +94,9 @@ class LearnersTest {
         try (LoopbackCluster cluster = start(2)) {
             String leader = cluster.awaitLeader();
             String learner = cluster.aFollower();
-            order(cluster.node(learner), 1, () -> orders(cluster).drain(learner));
+            change(cluster.node(learner), 1, () -> changes(cluster).drain(learner));
             lost = (_, call) -> hasConfiguration(call, 2);
-            order(cluster.node(leader), 2, () -> orders(cluster).promote(learner));
+            change(cluster.node(leader), 2, () -> changes(cluster).promote(learner));
             cluster.stop(leader);
             cluster.stop(learner);
             lost = (_, _) -> false;
@@ -113,9 +113,9 @@ class LearnersTest {
         try (LoopbackCluster cluster = start(3)) {
             String leader = cluster.awaitLeader();
             String learner = cluster.aFollower();
-            order(cluster.node(learner), 2, () -> orders(cluster).drain(learner));
+            change(cluster.node(learner), 2, () -> changes(cluster).drain(learner));
             lost = (to, call) -> !to.equals(learner) && call.from().equals(leader) && hasConfiguration(call, 3);
-            order(cluster.node(learner), 3, () -> orders(cluster).promote(learner));
+            change(cluster.node(learner), 3, () -> changes(cluster).promote(learner));
             cluster.stop(leader);
 
             assertThat(cluster.awaitLeader()).isEqualTo(learner);
@@ -162,7 +162,7 @@ class LearnersTest {
         try (LoopbackCluster cluster = start(2)) {
             String leader = cluster.awaitLeader();
             String removed = cluster.aFollower();
-            order(cluster.node(leader), 1, () -> orders(cluster).remove(removed));
+            change(cluster.node(leader), 1, () -> changes(cluster).remove(removed));
             RaftServer.Division asking = cluster.node(removed).division();
 
             assertThat(PeerRequests.call(asking, leader, "members", ByteString.EMPTY)

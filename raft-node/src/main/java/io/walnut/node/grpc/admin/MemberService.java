@@ -32,7 +32,7 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
 
     MemberService(RaftGroupNode group, GrpcErrors errors) {
         this.nodeId = group.status().nodeId();
-        this.orders = group.membership().orders();
+        this.orders = group.membershipChanges();
         this.errors = errors;
     }
 

@@ -1,6 +1,6 @@
 package io.walnut.node.raft.members;
 
-/** Thrown when an order to change the members is unsafe or impossible in the present state. The members stay as they are. */
+/** Thrown when a membership change is unsafe or impossible in the present state. The members stay as they are. */
 public final class ChangeRefusedException extends Exception {
     private static final long serialVersionUID = 1L;
 

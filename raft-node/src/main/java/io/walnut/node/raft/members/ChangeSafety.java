@@ -11,34 +11,34 @@ import java.util.stream.Collectors;
 /**
  * Decides whether a change of the members is safe.
  *
- * @param unfit why the group cannot rely on a member now, by id, as the predicate of a sentence
- * @param damaged members whose log has damaged places; they are also unfit
+ * @param unhealthy why the group cannot rely on a member now, by id, as the predicate of a sentence
+ * @param damaged members whose log has damaged places; they are also unhealthy
  */
-record ChangeSafety(Map<String, String> unfit, Set<String> damaged) {
+record ChangeSafety(Map<String, String> unhealthy, Set<String> damaged) {
     /**
      * @param behind the members that lack committed entries
      */
-    static ChangeSafety of(MemberPoll survey, Set<String> behind) {
-        ChangeSafety fitness = new ChangeSafety(new TreeMap<>(), new TreeSet<>());
-        behind.forEach(id -> fitness.unfit.put(id, "has not caught up"));
-        survey.failures().forEach((id, failure) -> fitness.unfit.put(id, "does not answer (" + failure + ")"));
-        survey.reports().forEach((id, report) -> {
+    static ChangeSafety of(MemberPoll poll, Set<String> behind) {
+        ChangeSafety safety = new ChangeSafety(new TreeMap<>(), new TreeSet<>());
+        behind.forEach(id -> safety.unhealthy.put(id, "has not caught up"));
+        poll.failures().forEach((id, failure) -> safety.unhealthy.put(id, "does not answer (" + failure + ")"));
+        poll.reports().forEach((id, report) -> {
             if (report.damaged()) {
-                fitness.damaged.add(id);
-                fitness.unfit.put(id, "has a damaged log");
-            } else if (!report.trouble().isEmpty()) {
-                fitness.unfit.putIfAbsent(id, "is not healthy (" + report.trouble() + ")");
+                safety.damaged.add(id);
+                safety.unhealthy.put(id, "has a damaged log");
+            } else if (!report.problem().isEmpty()) {
+                safety.unhealthy.putIfAbsent(id, "is not healthy (" + report.problem() + ")");
             }
         });
-        return fitness;
+        return safety;
     }
 
-    boolean isFit(String id) {
-        return !unfit.containsKey(id);
+    boolean isHealthy(String id) {
+        return !unhealthy.containsKey(id);
     }
 
-    void requireFit(String id) throws ChangeRefusedException {
-        if (!isFit(id)) {
+    void requireHealthy(String id) throws ChangeRefusedException {
+        if (!isHealthy(id)) {
             throw new ChangeRefusedException(describe(List.of(id)) + "; it must be healthy and up to date first");
         }
     }
@@ -46,14 +46,14 @@ record ChangeSafety(Map<String, String> unfit, Set<String> damaged) {
     void requireSafe(MemberList now, MemberList next) throws ChangeRefusedException {
         if (!next.ids().containsAll(now.ids())
                 && next.ids().stream().anyMatch(damaged::contains)
-                && next.ids().stream().noneMatch(this::isFit)) {
+                && next.ids().stream().noneMatch(this::isHealthy)) {
             throw new ChangeRefusedException("the member may have the last good copy of some records: "
                     + describe(next.ids()) + "; wait until the damage is repaired");
         }
         List<String> voters = next.voters();
         for (String id : voters) {
             if (!now.voters().contains(id)) {
-                requireFit(id);
+                requireHealthy(id);
             }
         }
         for (Member old : now.members()) {
@@ -62,7 +62,7 @@ record ChangeSafety(Map<String, String> unfit, Set<String> damaged) {
                     && next.find(old.id())
                             .filter(member -> !member.peerAddress().equals(old.peerAddress()))
                             .isPresent()) {
-                Map<String, String> moved = new HashMap<>(unfit);
+                Map<String, String> moved = new HashMap<>(unhealthy);
                 moved.put(old.id(), "may not answer at its new address");
                 new ChangeSafety(moved, damaged).requireMajority(voters);
             }
@@ -76,18 +76,18 @@ record ChangeSafety(Map<String, String> unfit, Set<String> damaged) {
         if (voters.isEmpty()) {
             throw new ChangeRefusedException("the cluster would lose its last voter; add another member first");
         }
-        long fit = voters.stream().filter(this::isFit).count();
-        if (fit <= voters.size() / 2) {
-            throw new ChangeRefusedException(
-                    "the cluster would lose its majority, with " + fit + " of " + voters.size() + " voters healthy: "
-                            + describe(voters) + "; first bring back or remove the voters that are not healthy");
+        long healthy = voters.stream().filter(this::isHealthy).count();
+        if (healthy <= voters.size() / 2) {
+            throw new ChangeRefusedException("the cluster would lose its majority, with " + healthy + " of "
+                    + voters.size() + " voters healthy: " + describe(voters)
+                    + "; first bring back or remove the voters that are not healthy");
         }
     }
 
     private String describe(List<String> ids) {
         return ids.stream()
-                .filter(unfit::containsKey)
-                .map(id -> id + " " + unfit.get(id))
+                .filter(unhealthy::containsKey)
+                .map(id -> id + " " + unhealthy.get(id))
                 .collect(Collectors.joining(", "));
     }
 }

@@ -5,11 +5,11 @@ import java.nio.ByteBuffer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.raftlog.LogProtoUtils;
 
-/** Reads the random id that tells a cluster from others with the same {@code cluster.id}. */
+/** Reads the random id that distinguishes a cluster from others with the same {@code cluster.id}. */
 public final class HistoryId {
     private HistoryId() {}
 
-    /** Returns the id in a serialized configuration entry, or an empty string if an older version wrote the entry. */
+    /** Returns the id in a serialized configuration entry, or an empty string if the first release wrote the entry. */
     public static String in(ByteBuffer entry) throws IOException {
         return entry.hasRemaining()
                 ? MemberList.of(LogProtoUtils.toRaftConfiguration(LogEntryProto.parseFrom(entry.duplicate())))

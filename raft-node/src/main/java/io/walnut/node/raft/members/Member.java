@@ -7,11 +7,11 @@ import java.util.Locale;
  *
  * @param clientAddress empty if it is unknown
  * @param replaces the member that is to be removed as soon as this one votes, or empty
- * @param ordered whether the addresses come from an operator's order, and thus take precedence over configuration files
+ * @param pinned whether the addresses were set by a membership change, and therefore take precedence over configuration files
  */
 public record Member(
-        String id, String peerAddress, String clientAddress, State state, String replaces, boolean ordered) {
-    /** All members but voters are learners: they receive the entries, but count for no majority. */
+        String id, String peerAddress, String clientAddress, State state, String replaces, boolean pinned) {
+    /** Every member that is not a voter is a learner: it receives the entries, but does not count towards a majority. */
     public enum State {
         VOTER,
         /** Becomes a voter as soon as it has caught up. */
@@ -30,14 +30,14 @@ public record Member(
     }
 
     Member as(State newState) {
-        return new Member(id, peerAddress, clientAddress, newState, replaces, ordered);
+        return new Member(id, peerAddress, clientAddress, newState, replaces, pinned);
     }
 
     Member replacing(String other) {
-        return new Member(id, peerAddress, clientAddress, state, other, ordered);
+        return new Member(id, peerAddress, clientAddress, state, other, pinned);
     }
 
     Member atAddressesOf(Member other) {
-        return new Member(id, other.peerAddress, other.clientAddress, state, replaces, ordered || other.ordered);
+        return new Member(id, other.peerAddress, other.clientAddress, state, replaces, pinned || other.pinned);
     }
 }

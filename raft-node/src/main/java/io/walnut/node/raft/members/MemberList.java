@@ -13,11 +13,11 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.RaftConfiguration;
 
 /**
- * The content of a configuration entry. What Ratis has no field for is written as {@code key=value;...} into each peer's admin
+ * The content of a configuration entry. Data for which Ratis has no field is written as {@code key=value;...} into each peer's admin
  * address, which Ratis does not use here, but copies into the first entry of every term. Unknown keys are ignored.
  *
  * @param index of the entry; -1 for the list in the configuration file
- * @param history a random id that tells this group from others with the same cluster id; empty in entries of older versions
+ * @param history a random id that distinguishes this group from others with the same cluster id; empty in entries of the first release
  * @param since the index of the first entry with that id
  * @param solitary whether the group is known never to have had a second member
  */
@@ -28,24 +28,26 @@ record MemberList(long index, String history, long since, boolean solitary, List
 
     static MemberList of(RaftConfiguration configuration) {
         List<Member> members = new ArrayList<>();
-        Map<String, String> notes = Map.of();
+        Map<String, String> attributes = Map.of();
         for (RaftPeerRole role : List.of(RaftPeerRole.LISTENER, RaftPeerRole.FOLLOWER)) {
             for (RaftPeer peer : configuration.getCurrentPeers(role)) {
-                notes = notes(peer);
+                attributes = attributes(peer);
                 members.add(new Member(
                         peer.getId().toString(),
                         peer.getAddress(),
                         Objects.requireNonNullElse(peer.getClientAddress(), ""),
-                        role == RaftPeerRole.FOLLOWER ? Member.State.VOTER : learner(notes.getOrDefault("state", "")),
-                        notes.getOrDefault("replaces", ""),
-                        Boolean.parseBoolean(notes.get("ordered"))));
+                        role == RaftPeerRole.FOLLOWER
+                                ? Member.State.VOTER
+                                : learner(attributes.getOrDefault("state", "")),
+                        attributes.getOrDefault("replaces", ""),
+                        Boolean.parseBoolean(attributes.get("ordered"))));
             }
         }
         return new MemberList(
                 configuration.getLogEntryIndex(),
-                notes.getOrDefault("history", ""),
-                Long.parseLong(notes.getOrDefault("since", "0")),
-                Boolean.parseBoolean(notes.get("solitary")),
+                attributes.getOrDefault("history", ""),
+                Long.parseLong(attributes.getOrDefault("since", "0")),
+                Boolean.parseBoolean(attributes.get("solitary")),
                 members);
     }
 
@@ -57,11 +59,11 @@ record MemberList(long index, String history, long since, boolean solitary, List
         };
     }
 
-    private static Map<String, String> notes(RaftPeer peer) {
+    private static Map<String, String> attributes(RaftPeer peer) {
         return Stream.of(Objects.requireNonNullElse(peer.getAdminAddress(), "").split(";", -1))
-                .map(note -> note.split("=", 2))
-                .filter(note -> note.length == 2)
-                .collect(Collectors.toMap(note -> note[0], note -> note[1]));
+                .map(pair -> pair.split("=", 2))
+                .filter(pair -> pair.length == 2)
+                .collect(Collectors.toMap(pair -> pair[0], pair -> pair[1]));
     }
 
     List<RaftPeer> peers() {
@@ -78,7 +80,7 @@ record MemberList(long index, String history, long since, boolean solitary, List
                                 "solitary=" + solitary,
                                 "state=" + member.state().text(),
                                 "replaces=" + member.replaces(),
-                                "ordered=" + member.ordered()))
+                                "ordered=" + member.pinned()))
                         .build())
                 .toList();
     }

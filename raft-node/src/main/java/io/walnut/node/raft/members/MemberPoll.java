@@ -17,10 +17,10 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 /**
  * The answers of several nodes, by id.
  *
- * @param failures why the other nodes gave none
+ * @param failures why the other nodes did not answer
  */
 record MemberPoll(Map<String, MembershipReport> reports, Map<String, String> failures) {
-    static final Duration PATIENCE = Duration.ofSeconds(2);
+    static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     /** Asks the nodes, except for this one, at the same time. */
     static MemberPoll of(MemberView view, List<String> ids) throws InterruptedException {
@@ -29,31 +29,31 @@ record MemberPoll(Map<String, MembershipReport> reports, Map<String, String> fai
                 .filter(id -> !id.equals(view.self))
                 .forEach(id -> asked.put(
                         id, PeerRequests.call(view.division(), id, MembershipReport.REQUEST, ByteString.EMPTY)));
-        MemberPoll survey = new MemberPoll(new TreeMap<>(), new TreeMap<>());
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        MemberPoll poll = new MemberPoll(new TreeMap<>(), new TreeMap<>());
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         for (var each : asked.entrySet()) {
             try {
                 MembershipReport report = MembershipReport.decode(
                         each.getValue().get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS));
-                if (report.founded()
+                if (report.bootstrapped()
                         && view.isForeign(MemberList.of(report.configuration()).history())) {
                     throw new IOException("its data directory belongs to another cluster with the same cluster.id");
                 }
-                survey.reports.put(each.getKey(), report);
+                poll.reports.put(each.getKey(), report);
             } catch (TimeoutException e) {
-                survey.failures.put(each.getKey(), "no answer within " + PATIENCE.toSeconds() + " s");
+                poll.failures.put(each.getKey(), "no answer within " + TIMEOUT.toSeconds() + " s");
             } catch (IOException | ExecutionException e) {
                 Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
-                survey.failures.put(
+                poll.failures.put(
                         each.getKey(),
                         cause instanceof ConnectException ? "connection refused" : String.valueOf(cause.getMessage()));
             }
         }
-        return survey;
+        return poll;
     }
 
-    /** Returns the nodes that have refused this one, as those with TLS do unless they know the caller as a member. */
-    List<String> turnedAwayBy() {
+    /** Returns the nodes that have refused this one, which a node with TLS does if it does not know the caller as a member. */
+    List<String> refusedBy() {
         return failures.entrySet().stream()
                 .filter(each -> each.getValue().contains("is not a member"))
                 .map(Map.Entry::getKey)

@@ -22,13 +22,13 @@ final class MemberView {
 
     private volatile RaftServer.@Nullable Division division;
     private volatile @Nullable Parsed parsed;
-    private volatile MemberList heard;
+    private volatile MemberList reported;
 
     private record Parsed(RaftConfiguration source, MemberList list) {}
 
     MemberView(String self, List<Peer> peers, Seeds seeds) {
         this.self = self;
-        // The id of whichever founder is elected first gets into the log.
+        // The id of whichever member is elected first is written to the log.
         this.file = new MemberList(
                 -1,
                 UUID.randomUUID().toString(),
@@ -45,7 +45,7 @@ final class MemberView {
                         .toList());
         this.mustJoin = seeds.joins() || file.find(self).isEmpty();
         this.override = seeds.override();
-        this.heard = file;
+        this.reported = file;
     }
 
     void attach(RaftServer.Division member) {
@@ -76,17 +76,17 @@ final class MemberView {
         return last.list;
     }
 
-    /** The list of another node while this one is behind, and otherwise its own. */
+    /** Returns the list that another node has reported if this node is behind, and otherwise its own list. */
     MemberList latest() {
         MemberList own = own();
-        MemberList other = heard;
+        MemberList other = reported;
         boolean behind = other.index() > Math.max(own.index(), committed())
                 && !division().getInfo().isLeader();
         return behind || own.members().isEmpty() ? other : own;
     }
 
-    void hear(MemberList list) {
-        heard = withFile(list);
+    void setReported(MemberList list) {
+        reported = withFile(list);
     }
 
     /** Applies the addresses and the order of the configuration file. */
@@ -94,7 +94,7 @@ final class MemberView {
         List<String> order = file.ids();
         return list.withMembers(list.members().stream()
                 .map(member -> file.find(member.id())
-                        .filter(_ -> override || !member.ordered())
+                        .filter(_ -> override || !member.pinned())
                         .map(member::atAddressesOf)
                         .orElse(member))
                 .sorted(Comparator.<Member>comparingInt(
@@ -106,7 +106,7 @@ final class MemberView {
         return latest().find(id).or(() -> own().find(id)).or(() -> file.find(id));
     }
 
-    /** Whether this node has a leader, and its own log knows of both. */
+    /** Whether this node has a leader, and its own log lists both as members. */
     boolean isSettled() {
         MemberList own = own();
         return latest().index() == own.index()
@@ -114,7 +114,7 @@ final class MemberView {
                 && leader().flatMap(own::find).isPresent();
     }
 
-    /** The nodes that this one talks to. Those of the file count only while it looks for its group. */
+    /** The nodes that this one talks to. Those in the configuration file count only until it is {@linkplain #isSettled settled}. */
     List<String> contacts() {
         return isSettled()
                 ? own().ids()
@@ -124,8 +124,8 @@ final class MemberView {
                         .toList();
     }
 
-    /** Whether this node, after the loss of its disk, would found a group without asking anybody. */
-    boolean foundsAlone() {
+    /** Whether this node, after the loss of its disk, would bootstrap a group without asking another node. */
+    boolean bootstrapsAlone() {
         return !mustJoin && file.members().size() == 1;
     }
 
@@ -133,7 +133,7 @@ final class MemberView {
         return own().voters().equals(List.of(self));
     }
 
-    /** The id of the history, as soon as no leader can replace it any more; empty before. */
+    /** Returns the history id once no leader can replace it, and an empty string until then. */
     String history() {
         MemberList own = own();
         return own.index() >= 0 && (committed() >= own.since() || isOnlyVoter()) ? own.history() : "";

@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -28,44 +27,63 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.impl.MemberSeam;
 import org.apache.ratis.server.leader.LeaderState;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Who belongs to the group, as this node knows it. Thread-safe. */
+/**
+ * Who belongs to the group, as this node knows it. Thread-safe.
+ *
+ * <p>Ratis needs the first members and the checks on requests before it creates the division. The division therefore arrives later,
+ * through {@link #attach}. {@link #open} follows when the log is open, and {@link #start} when Ratis runs.
+ */
 public final class Membership {
     private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
 
-    static final String FOUNDS_ALONE =
-            "lists only itself in cluster.peers, so it would found a second cluster if it lost its disk;"
+    static final String BOOTSTRAPS_ALONE =
+            "lists only itself in cluster.peers, so it would bootstrap a second cluster if it lost its disk;"
                     + " restart it with cluster.join=always";
 
     private final MemberView view;
-    private final PeerDiscovery search;
+    private final PeerDiscovery discovery;
     private final VoteGuard guard;
+    private final UnknownPeerFilter unknownPeers;
     private final LostEntryDetector lostEntries;
+    private final AccessControl access;
+    private final LocalHealth health;
 
-    private volatile Supplier<Optional<String>> health = () -> Optional.of("it is starting");
-    private volatile IntSupplier damagedPlaces = () -> 0;
-    private volatile @Nullable MembershipChanges orders;
+    private volatile boolean started;
 
-    // Owned by the thread that calls look().
+    // Owned by the thread that calls poll().
     private Map<String, String> addresses = Map.of();
     private String logged = "";
 
-    /** @param onForeign ends this member, whose directory has turned out to belong to another group */
+    /**
+     * The health of this member.
+     *
+     * @param damage must not block
+     * @param damagedPlaces counts the places in the log and the index that need a repair
+     * @param problem says why the group should not rely on this member
+     */
+    public record LocalHealth(
+            Supplier<DamageFacts> damage, IntSupplier damagedPlaces, Supplier<Optional<String>> problem) {}
+
+    /** @param onForeign stops this member, whose directory has turned out to belong to another group */
     public Membership(
             String self,
             List<Peer> peers,
             Seeds seeds,
             Path groupDirectory,
+            AccessControl access,
             LostEntryDetector lostEntries,
-            Supplier<DamageFacts> damage,
+            LocalHealth health,
             Consumer<Throwable> onForeign) {
         this.view = new MemberView(self, peers, seeds);
-        this.search = new PeerDiscovery(view);
-        this.guard = new VoteGuard(view, search, lostEntries, damage, groupDirectory, onForeign);
+        this.discovery = new PeerDiscovery(view);
+        this.guard = new VoteGuard(view, discovery, lostEntries, health.damage(), groupDirectory, onForeign);
+        this.unknownPeers = new UnknownPeerFilter(view, access);
         this.lostEntries = lostEntries;
+        this.access = access;
+        this.health = health;
     }
 
     // ---- state
@@ -79,9 +97,10 @@ public final class Membership {
         return view.find(id).map(Member::clientAddress).filter(address -> !address.isEmpty());
     }
 
-    /** Says why this node should get no clients because of its place in the group. */
-    public Optional<String> trouble() {
-        return search.trouble()
+    /** Says why this node's membership keeps it from serving clients. */
+    public Optional<String> problem() {
+        return discovery
+                .problem()
                 .or(() -> view.latest()
                         .find(view.self)
                         .filter(self -> self.state() == Member.State.DRAINED)
@@ -111,21 +130,17 @@ public final class Membership {
         return matches;
     }
 
-    /** Returns the random id that tells this group from others with the same cluster id; empty while it is not certain. */
+    /** Returns the random id that distinguishes this group from others with the same cluster id; empty until it is committed. */
     public String history() {
         return view.history();
     }
 
-    /** Like {@link #history()}, but also while damage holds the commit index back. */
+    /** Like {@link #history()}, but also returns an id that is not known to be committed, as when damage holds the commit index back. */
     public String historyInLog() {
         return view.own().history();
     }
 
-    public MembershipChanges orders() {
-        return Objects.requireNonNull(orders);
-    }
-
-    // ---- the start, in this order
+    // ---- what Ratis is built from
 
     /** Returns the members that count until the log names others. Ratis accepts only a list with this node, or an empty one. */
     public RaftGroup firstMembers(RaftGroupId id) {
@@ -136,18 +151,21 @@ public final class Membership {
         return guard;
     }
 
-    public List<PeerCall.Interceptor> interceptors(AccessControl security) {
+    /** Returns the checks on other nodes' requests, outermost first. */
+    public List<PeerCall.Interceptor> interceptors() {
         return List.of(
-                new UnknownPeerFilter(view, security),
+                unknownPeers,
                 PeerRequests.serve(MembershipReport.REQUEST, (_, _) -> report().encode()),
                 guard,
                 lostEntries.receiver());
     }
 
+    // ---- lifecycle
+
     /** From now on, the group decides which nodes may connect to the peer port. */
-    public void attach(RaftServer.Division division, AccessControl security) {
+    public void attach(RaftServer.Division division) {
         view.attach(division);
-        security.admit(view::contacts, new UnknownPeerFilter(view, security)::mayConnect);
+        access.admit(view::contacts, unknownPeers::mayConnect);
     }
 
     /**
@@ -160,37 +178,37 @@ public final class Membership {
     }
 
     /**
-     * To be called when Ratis runs.
+     * Call it once, when Ratis runs.
      *
-     * @param trouble says why the group should not rely on this member
-     * @param transfer hands leadership to an eligible member, within a time
+     * @param transfer hands leadership to an eligible member, within a time limit
      */
-    public void started(
-            Supplier<Optional<String>> trouble, IntSupplier damage, BiConsumer<Duration, Predicate<String>> transfer) {
+    public MembershipChanges start(BiConsumer<Duration, Predicate<String>> transfer) {
         MemberSeam.follow(view.division());
-        health = trouble;
-        damagedPlaces = damage;
-        orders = new MembershipChanges(view, this::report, transfer);
+        started = true;
+        return new MembershipChanges(view, this::report, transfer);
     }
 
-    /** To be called at once, and then every second. Sends nothing while the members and their leader stay the same. */
-    public void look() {
+    /**
+     * Discovers the other members, and at a leader continues unfinished changes. Call it after {@link #start}, and then every second.
+     * Sends nothing while the members and their leader stay the same.
+     */
+    public void poll(MembershipChanges changes) {
         try {
             closeOldConnections();
-            search.look();
-            String trouble =
-                    trouble().orElse(view.foundsAlone() && members().size() > 1 ? "this node " + FOUNDS_ALONE : "");
-            if (!trouble.isEmpty() && !trouble.equals(logged)) {
-                LOG.warn("node={}: {}", view.self, trouble);
+            discovery.poll();
+            String problem = problem()
+                    .orElse(view.bootstrapsAlone() && members().size() > 1 ? "this node " + BOOTSTRAPS_ALONE : "");
+            if (!problem.isEmpty() && !problem.equals(logged)) {
+                LOG.warn("node={}: {}", view.self, problem);
             }
-            logged = trouble;
+            logged = problem;
             if (view.division().getInfo().isLeaderReady()) {
-                orders().proceed();
+                changes.proceed();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (SubmitException | RuntimeException e) { // leadership has moved, or the node is stopping
-            LOG.debug("node={}: cannot attend to the members; retrying", view.self, e);
+            LOG.debug("node={}: cannot check the members; retrying", view.self, e);
         }
     }
 
@@ -207,11 +225,12 @@ public final class Membership {
     }
 
     private MembershipReport report() {
-        boolean founded = view.committed() >= 0; // first, so that the configuration is one of the log then
+        // Read first. If it is true, the configuration below comes from the log and not from the file.
+        boolean bootstrapped = view.committed() >= 0;
         return new MembershipReport(
                 view.division().getRaftConf(),
-                founded,
-                damagedPlaces.getAsInt() > 0,
-                health.get().or(search::trouble).orElse(""));
+                bootstrapped,
+                started && health.damagedPlaces().getAsInt() > 0,
+                started ? health.problem().get().or(discovery::problem).orElse("") : "it is starting");
     }
 }

@@ -22,16 +22,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out changes of the members at the leader, one at a time. Each order returns the members, is safe to repeat, and blocks for a few seconds at
- * most. What takes longer is written into the configuration, so that any later leader {@linkplain #proceed proceeds} with it.
+ * Changes the members at the leader, one change at a time. Each call returns the members, is safe to repeat, and blocks for at most a few
+ * seconds. Steps that take longer are recorded in the configuration, so that any later leader {@linkplain #proceed continues} them.
  * Thread-safe.
  */
 public final class MembershipChanges {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipChanges.class);
     private static final int MAX_MEMBERS = 15;
-    private static final Duration PATIENCE = Duration.ofSeconds(3);
-    private static final Duration TO_CATCH_UP = Duration.ofSeconds(1);
-    private static final Duration POLL = Duration.ofMillis(10);
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration CATCH_UP_TIME = Duration.ofSeconds(1);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
 
     private final MemberView view;
     private final Supplier<MembershipReport> ownReport;
@@ -60,16 +60,16 @@ public final class MembershipChanges {
 
     /** Says why a member does not vote yet, or has not yet replaced its predecessor; empty if no reason is known. */
     public String obstacle(Member member) {
-        return isUnderWay(member) ? obstacles.getOrDefault(member.id(), "") : "";
+        return isInProgress(member) ? obstacles.getOrDefault(member.id(), "") : "";
     }
 
-    /** Adds a learner. A member with this id keeps its vote or its lack of one, and gets the new addresses. */
+    /** Adds a learner. A member with this id keeps its state and gets the new addresses. */
     public List<Member> add(Member wanted) throws ChangeRefusedException, SubmitException, InterruptedException {
         return change(now -> {
             Optional<Member> existing = now.find(wanted.id());
             Member added = existing.map(member -> member.atAddressesOf(wanted)).orElse(wanted);
-            if (existing.isEmpty() && view.foundsAlone()) {
-                throw new ChangeRefusedException(view.self + " " + Membership.FOUNDS_ALONE);
+            if (existing.isEmpty() && view.bootstrapsAlone()) {
+                throw new ChangeRefusedException(view.self + " " + Membership.BOOTSTRAPS_ALONE);
             }
             if (existing.isEmpty() && now.members().size() >= MAX_MEMBERS) {
                 throw new ChangeRefusedException(
@@ -87,7 +87,7 @@ public final class MembershipChanges {
                 if (!added.replaces().equals(wanted.replaces())) {
                     throw new ChangeRefusedException(
                             added.id() + " is a member already; give the new node an id of its own."
-                                    + " A member with a new disk needs no order, and one with a new address needs 'walnut cluster add'");
+                                    + " A member with a new disk needs no membership change, and one with a new address needs 'walnut cluster add'");
                 }
             }
             return now.with(added);
@@ -118,14 +118,15 @@ public final class MembershipChanges {
         if (to.isEmpty() ? !from.equals(view.self) : to.equals(view.self)) {
             return now.members();
         }
-        ChangeSafety fitness = fitness(now);
+        ChangeSafety safety = pollMembers(now);
         if (!to.isEmpty()) {
             if (!require(now, to).votes()) {
                 throw new ChangeRefusedException(to + " has no vote; run 'walnut cluster promote " + to + "' first");
             }
-            fitness.requireFit(to);
+            safety.requireHealthy(to);
         }
-        throw handOver(to.isEmpty() ? now.voters() : List.of(to), fitness);
+        transferTo(to.isEmpty() ? now.voters() : List.of(to), safety);
+        throw notLeader();
     }
 
     /** Takes the next steps of joins and replacements. Called regularly while this member leads. */
@@ -137,24 +138,24 @@ public final class MembershipChanges {
         if (own.voters().size() < own.members().size()) {
             MemberSeam.sendToLearners(view.division());
         }
-        Map<String, String> found = new HashMap<>();
+        Map<String, String> refusals = new HashMap<>();
         for (Member member : own.members()) {
             try {
-                if (isUnderWay(member)) {
+                if (isInProgress(member)) {
                     change(now -> now.find(member.id())
-                            .filter(MembershipChanges::isUnderWay)
+                            .filter(MembershipChanges::isInProgress)
                             .map(next ->
                                     next.votes() ? now.without(next.replaces()) : now.with(next.as(Member.State.VOTER)))
                             .orElse(now));
                 }
             } catch (ChangeRefusedException e) {
-                found.put(member.id(), String.valueOf(e.getMessage()));
+                refusals.put(member.id(), String.valueOf(e.getMessage()));
             }
         }
-        obstacles = found;
+        obstacles = refusals;
     }
 
-    private static boolean isUnderWay(Member member) {
+    private static boolean isInProgress(Member member) {
         return member.state() == Member.State.JOINING
                 || (member.votes() && !member.replaces().isEmpty());
     }
@@ -172,10 +173,11 @@ public final class MembershipChanges {
         if (Set.copyOf(next.members()).equals(Set.copyOf(now.members()))) {
             return now.members();
         }
-        ChangeSafety fitness = fitness(now);
-        fitness.requireSafe(now, next);
+        ChangeSafety safety = pollMembers(now);
+        safety.requireSafe(now, next);
         if (!next.voters().contains(view.self)) {
-            throw handOver(next.voters(), fitness);
+            transferTo(next.voters(), safety);
+            throw notLeader(); // the caller repeats the change at the new leader
         }
         append(next);
         return view.withFile(next).members();
@@ -195,22 +197,22 @@ public final class MembershipChanges {
                         .sorted()
                         .toList());
         long index = view.own().index();
-        if (!await(PATIENCE, () -> view.committed() >= index)
+        if (!await(TIMEOUT, () -> view.committed() >= index)
                 || view.division().getInfo().getCurrentTerm() != term) {
             throw new SubmitException.OutcomeUnknown("the change of the members was not committed in time", null);
         }
         MemberSeam.sendToLearners(view.division());
     }
 
-    private SubmitException handOver(List<String> voters, ChangeSafety fitness) throws ChangeRefusedException {
-        List<String> able = voters.stream()
-                .filter(id -> !id.equals(view.self) && fitness.isFit(id))
+    /** Transfers leadership to one of these voters that is healthy. */
+    private void transferTo(List<String> voters, ChangeSafety safety) throws ChangeRefusedException {
+        List<String> healthy = voters.stream()
+                .filter(id -> !id.equals(view.self) && safety.isHealthy(id))
                 .toList();
-        if (able.isEmpty()) {
+        if (healthy.isEmpty()) {
             throw new ChangeRefusedException("no other voter is healthy and up to date; see 'walnut cluster status'");
         }
-        transfer.accept(PATIENCE, able::contains);
-        return notLeader();
+        transfer.accept(TIMEOUT, healthy::contains);
     }
 
     /** Returns the members, after a majority has confirmed that this member still leads. */
@@ -222,11 +224,11 @@ public final class MembershipChanges {
         }
         MemberList now = view.own();
         try {
-            readIndex.find().get(PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+            readIndex.find().get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw notLeader();
         }
-        if (!await(PATIENCE, () -> view.committed() >= now.index()) || info.getCurrentTerm() != term) {
+        if (!await(TIMEOUT, () -> view.committed() >= now.index()) || info.getCurrentTerm() != term) {
             throw notLeader();
         }
         return now;
@@ -239,17 +241,17 @@ public final class MembershipChanges {
                 null);
     }
 
-    /** A member has caught up if it stores, within a second, what is committed now. */
-    private ChangeSafety fitness(MemberList now) throws SubmitException, InterruptedException {
-        MemberPoll survey = MemberPoll.of(view, now.ids());
+    /** Asks all members about their health. A member has caught up if it stores within a second what is committed now. */
+    private ChangeSafety pollMembers(MemberList now) throws SubmitException, InterruptedException {
+        MemberPoll poll = MemberPoll.of(view, now.ids());
         long needed = view.committed();
-        boolean _ = await(TO_CATCH_UP, () -> behind(now, needed).stream().noneMatch(survey.reports()::containsKey));
-        survey.reports().put(view.self, ownReport.get());
-        ChangeSafety fitness = ChangeSafety.of(survey, behind(now, needed));
+        boolean _ = await(CATCH_UP_TIME, () -> behind(now, needed).stream().noneMatch(poll.reports()::containsKey));
+        poll.reports().put(view.self, ownReport.get());
+        ChangeSafety safety = ChangeSafety.of(poll, behind(now, needed));
         if (!view.division().getInfo().isLeaderReady()) {
             throw notLeader();
         }
-        return fitness;
+        return safety;
     }
 
     private Set<String> behind(MemberList now, long needed) {
@@ -265,7 +267,7 @@ public final class MembershipChanges {
             if (System.nanoTime() - deadline > 0) {
                 return false;
             }
-            Thread.sleep(POLL);
+            Thread.sleep(POLL_INTERVAL);
         }
         return true;
     }

@@ -11,11 +11,11 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 /**
  * What a node answers when another one asks about the members. Readers ignore bytes after the last field they know.
  *
- * @param founded whether it knows of a committed entry
+ * @param bootstrapped whether it knows of a committed entry
  * @param damaged whether its log has damaged places
- * @param trouble why the group should not rely on it, or empty
+ * @param problem why the group should not rely on it, or empty
  */
-record MembershipReport(RaftConfiguration configuration, boolean founded, boolean damaged, String trouble) {
+record MembershipReport(RaftConfiguration configuration, boolean bootstrapped, boolean damaged, String problem) {
     static final String REQUEST = "members";
 
     ByteString encode() throws IOException {
@@ -24,9 +24,9 @@ record MembershipReport(RaftConfiguration configuration, boolean founded, boolea
         // Ratis cannot read an entry with the index -1.
         LogProtoUtils.toLogEntryProto(configuration, null, Math.max(0, configuration.getLogEntryIndex()))
                 .writeDelimitedTo(out);
-        out.writeBoolean(founded);
+        out.writeBoolean(bootstrapped);
         out.writeBoolean(damaged);
-        out.writeUTF(trouble);
+        out.writeUTF(problem);
         return bytes.toByteString();
     }
 

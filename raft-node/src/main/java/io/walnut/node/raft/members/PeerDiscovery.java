@@ -10,16 +10,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks other nodes about the members while this one has no leader or is behind, and checks that it can reach each new leader.
- * One thread calls {@link #look}; any thread may call the rest.
+ * One thread calls {@link #poll}; any thread may call the rest.
  */
 final class PeerDiscovery {
     private static final int FAILURES_TO_REPORT = 3;
 
     private final MemberView view;
-    private final CountDownLatch looked = new CountDownLatch(1);
+    private final CountDownLatch polled = new CountDownLatch(1);
 
-    private volatile boolean founded;
-    private volatile List<String> turnedAwayBy = List.of();
+    private volatile boolean bootstrapped;
+    private volatile List<String> refusedBy = List.of();
     private volatile @Nullable String unreachable;
 
     private @Nullable Member leader;
@@ -30,26 +30,26 @@ final class PeerDiscovery {
         this.view = view;
     }
 
-    void look() throws InterruptedException {
+    void poll() throws InterruptedException {
         if (view.isSettled()) {
-            turnedAwayBy = List.of();
+            refusedBy = List.of();
         } else {
-            MemberPoll survey = MemberPoll.of(view, view.contacts());
-            turnedAwayBy = survey.turnedAwayBy();
-            survey.reports().values().stream()
-                    .filter(MembershipReport::founded)
+            MemberPoll answers = MemberPoll.of(view, view.contacts());
+            refusedBy = answers.refusedBy();
+            answers.reports().values().stream()
+                    .filter(MembershipReport::bootstrapped)
                     .map(report -> MemberList.of(report.configuration()))
                     .max(Comparator.comparingLong(MemberList::index))
                     .ifPresent(list -> {
-                        founded = true;
-                        view.hear(list);
+                        bootstrapped = true;
+                        view.setReported(list);
                     });
         }
-        looked.countDown();
+        polled.countDown();
         checkLeader();
     }
 
-    /** A follower only answers, so a wrong address would otherwise show at its next linearizable read or election. */
+    /** A follower only answers, so a wrong address would otherwise only show at its next linearizable read or election. */
     private void checkLeader() throws InterruptedException {
         Member now = view.leader().flatMap(view::find).orElse(null);
         if (!Objects.equals(now, leader)) {
@@ -59,35 +59,35 @@ final class PeerDiscovery {
             unreachable = null;
         }
         if (now != null && !reached) {
-            MemberPoll survey = MemberPoll.of(view, List.of(now.id()));
-            reached = survey.failures().isEmpty();
+            MemberPoll answers = MemberPoll.of(view, List.of(now.id()));
+            reached = answers.failures().isEmpty();
             unreachable = reached || ++failures < FAILURES_TO_REPORT
                     ? null
                     : "this node cannot reach its leader " + now.id() + " at " + now.peerAddress() + " ("
-                            + survey.failures().get(now.id()) + "); check the network and cluster.peers";
+                            + answers.failures().get(now.id()) + "); check the network and cluster.peers";
         }
     }
 
     /** Waits until the others have been asked once. Returns false if that takes too long. */
     boolean awaitFirstPoll() throws InterruptedException {
-        return looked.await(2 * MemberPoll.PATIENCE.toMillis(), TimeUnit.MILLISECONDS);
+        return polled.await(2 * MemberPoll.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Whether another node has shown that the group exists already. */
     boolean groupExists() {
-        return founded || !turnedAwayBy.isEmpty();
+        return bootstrapped || !refusedBy.isEmpty();
     }
 
-    Optional<String> trouble() {
+    Optional<String> problem() {
         if (view.leader().isEmpty() && view.latest().find(view.self).isEmpty()) {
             return Optional.of(
                     "this node is not a member of the cluster; add it with 'walnut cluster add', or stop it");
         }
-        List<String> refusing = turnedAwayBy;
+        List<String> refusing = refusedBy;
         if (view.leader().isEmpty() && !refusing.isEmpty()) {
             return Optional.of("this node is not a member according to " + String.join(", ", refusing)
                     + "; if it was removed or never added, add it with 'walnut cluster add' or stop it."
-                    + " A node that has only missed its joining accepts it once a majority of the voters runs");
+                    + " A node that has only missed its join accepts it once a majority of the voters is running");
         }
         return Optional.ofNullable(unreachable);
     }

@@ -6,8 +6,8 @@ import java.util.Map;
  * What the configuration file says about the members, besides their peer addresses.
  *
  * @param clientAddresses by id
- * @param joins whether this node must not help to found a group
- * @param override whether the file's addresses count even where an operator has ordered others
+ * @param joins whether this node may only join a group, and must not help to bootstrap one
+ * @param override whether the file's addresses take precedence over those that a membership change has set
  */
 public record Seeds(Map<String, String> clientAddresses, boolean joins, boolean override) {
     public static final Seeds NONE = new Seeds(Map.of(), false, false);

@@ -1,4 +1,4 @@
-/** Knows and changes who belongs to the group, and keeps empty and foreign directories from doing harm. Start at {@code Membership}. */
+/** Tracks and changes the members of the group, and applies the voting rules to requests. Start at {@code Membership}. */
 @NullMarked
 package io.walnut.node.raft.members;
 

@@ -45,9 +45,9 @@ class ChangeSafetyTest {
 
     @Test
     void theLastUndamagedMemberStaysEvenIfItIsALearner() {
-        ChangeSafety fitness = new ChangeSafety(Map.of("a", "is damaged", "b", "is damaged"), Set.of("a", "b"));
+        ChangeSafety safety = new ChangeSafety(Map.of("a", "is damaged", "b", "is damaged"), Set.of("a", "b"));
         assertThatThrownBy(
-                        () -> fitness.requireSafe(THREE.with(member("c").as(Member.State.LEARNER)), THREE.without("c")))
+                        () -> safety.requireSafe(THREE.with(member("c").as(Member.State.LEARNER)), THREE.without("c")))
                 .hasMessageContaining("last good copy");
     }
 
