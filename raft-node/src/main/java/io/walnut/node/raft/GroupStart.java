@@ -204,8 +204,8 @@ final class GroupStart {
     /** Compares the recovered log with what this member has acknowledged, before the member takes part in the group. */
     private void checkAcknowledgedEntries(RaftServer.Division division) throws IOException {
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
-        members.open(log.promisedEntries());
-        log.promisedEntries().keptBy(lostEntries);
+        members.open(log.acknowledgedEntries());
+        log.acknowledgedEntries().setDetector(lostEntries);
     }
 
     // ---- when Ratis runs

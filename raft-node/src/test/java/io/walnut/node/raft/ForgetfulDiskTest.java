@@ -292,7 +292,7 @@ class ForgetfulDiskTest {
         cluster.node(victim).takeSnapshot();
         cluster.submit("after the snapshot");
         cluster.awaitEqual();
-        RaftStatus promised = cluster.node(victim).status();
+        RaftStatus before = cluster.node(victim).status();
         Map<Path, byte[]> whole = stopAndRead(victim);
         assertThat(whole.keySet().toString()).contains("votes", "raft-meta", "promised", "MANIFEST", ".seg");
 
@@ -305,19 +305,19 @@ class ForgetfulDiskTest {
                 Files.write(each.getKey(), each.getValue());
             }
             System.out.println(
-                    harm + " " + cluster.groupDirectory(victim).relativize(file) + ": " + comeBack(victim, promised));
+                    harm + " " + cluster.groupDirectory(victim).relativize(file) + ": " + comeBack(victim, before));
         }
     }
 
-    private String comeBack(String victim, RaftStatus promised) throws IOException {
+    private String comeBack(String victim, RaftStatus before) throws IOException {
         lost = (to, call) -> to.equals(victim) || call.from().equals(victim);
         String outcome;
         try {
             RaftGroupNode node = cluster.start(victim);
             outcome = node.missingEntries().orElse("whole");
             if (outcome.equals("whole")) {
-                assertThat(node.status().term()).isEqualTo(promised.term());
-                assertThat(node.status().durableIndex()).isGreaterThanOrEqualTo(promised.commitIndex());
+                assertThat(node.status().term()).isEqualTo(before.term());
+                assertThat(node.status().durableIndex()).isGreaterThanOrEqualTo(before.commitIndex());
             }
         } catch (StartRefusedException | WalException e) {
             outcome = "refused: " + e.getMessage();
@@ -376,7 +376,7 @@ class ForgetfulDiskTest {
                 call.lane(),
                 call.connection(),
                 LeaderFields.of(request)
-                        .map(note -> new LeaderFields(note.lastEntry(), null).addTo(bare))
+                        .map(fields -> new LeaderFields(fields.lastEntry(), null).addTo(bare))
                         .orElse(request),
                 call.entries());
     }

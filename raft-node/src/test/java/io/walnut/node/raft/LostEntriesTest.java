@@ -94,7 +94,7 @@ class LostEntriesTest {
 
     enum Loss {
         /** An older copy of the newest segment is there. */
-        SET_BACK,
+        ROLLED_BACK,
         /** The last quarter of what was written to it reads as zeros. */
         LAST_QUARTER
     }
@@ -158,7 +158,7 @@ class LostEntriesTest {
         cluster.awaitEqual();
         Path crashed = imageOf(lossy);
         cluster.stop(lossy);
-        bringBack(lossy, crashed, Loss.SET_BACK, older);
+        bringBack(lossy, crashed, Loss.ROLLED_BACK, older);
         cluster.start(lossy);
 
         cluster.awaitEqual();
@@ -184,7 +184,7 @@ class LostEntriesTest {
         submit("late", LATE);
         Path crashed = imageOf("n1");
         cluster.stop("n1");
-        bringBack("n1", crashed, Loss.SET_BACK, older);
+        bringBack("n1", crashed, Loss.ROLLED_BACK, older);
 
         assertThatThrownBy(() -> cluster.start("n1"))
                 .isInstanceOfSatisfying(
@@ -235,7 +235,7 @@ class LostEntriesTest {
     private Path imageOf(String member) {
         Path group = cluster.groupDirectory(member);
         long applied = cluster.node(member).appliedIndex();
-        await("the promise", () -> promised(group) >= applied);
+        await("the watermark", () -> watermarkIndex(group) >= applied);
         Path image = directory.resolve("image-of-" + member);
         await("a whole copy", () -> copy(group, image));
         return image;
@@ -254,7 +254,7 @@ class LostEntriesTest {
         }
     }
 
-    private static long promised(Path group) {
+    private static long watermarkIndex(Path group) {
         try {
             byte[] file = Files.readAllBytes(group.resolve(LostEntryDetector.FILE_NAME));
             return AckWatermark.decode(ByteBuffer.wrap(file))
@@ -270,7 +270,7 @@ class LostEntriesTest {
         Path segment = newestSegment(image);
         byte[] bytes = Files.readAllBytes(segment);
         switch (loss) {
-            case SET_BACK -> bytes = older;
+            case ROLLED_BACK -> bytes = older;
             case LAST_QUARTER -> Arrays.fill(bytes, used(segment) * 3 / 4, bytes.length, (byte) 0);
         }
         Files.write(segment, bytes);

@@ -20,7 +20,7 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
     private final FlushIndex flushed;
     private final LongSupplier committed;
     private final LongSupplier term;
-    private volatile @Nullable LostEntryDetector keeper;
+    private volatile @Nullable LostEntryDetector detector;
     private volatile boolean dropping;
 
     AcknowledgedEntries(
@@ -32,7 +32,7 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         this.term = term;
     }
 
-    // ---- asked by the keeper
+    // ---- called by the detector
 
     @Override
     public @Nullable TermIndex committed() {
@@ -64,23 +64,23 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         return term.getAsLong();
     }
 
-    // ---- asked of the keeper
+    // ---- calls to the detector
 
-    /** Sets the keeper, which is closed with the log. */
-    public void keptBy(LostEntryDetector promises) {
-        keeper = promises;
+    /** Sets the detector, which is closed with the log. */
+    public void setDetector(LostEntryDetector current) {
+        detector = current;
     }
 
     boolean forbidReplacing(long index) {
-        LostEntryDetector promises = keeper;
-        return promises != null && promises.forbidsReplacing(index);
+        LostEntryDetector current = detector;
+        return current != null && current.forbidsReplacing(index);
     }
 
     /** Durably gives up the vote, and then drops entries that this member may have acknowledged. They cannot win it back meanwhile. */
     void withoutVote(FlushIndex.WalChange drop) throws IOException {
         dropping = true;
         try {
-            Objects.requireNonNull(keeper).forfeitVote();
+            Objects.requireNonNull(detector).forfeitVote();
             drop.run();
         } finally {
             dropping = false;
@@ -88,24 +88,24 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
     }
 
     void close(boolean inOrder) {
-        LostEntryDetector promises = keeper;
-        if (promises != null) {
-            promises.close(inOrder);
+        LostEntryDetector current = detector;
+        if (current != null) {
+            current.close(inOrder);
         }
     }
 
     /** Adds a {@link LeaderFields} to a request for a follower. */
-    public AppendEntriesRequestProto withNote(
+    public AppendEntriesRequestProto withLeaderFields(
             AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched) {
-        LostEntryDetector promises = keeper;
+        LostEntryDetector current = detector;
         try {
             TermIndex last = visible.lastTermIndex();
-            if (promises == null || last == null) {
+            if (current == null || last == null) {
                 return request;
             }
-            return promises.fieldsFor(follower, matched, last).addTo(request);
+            return current.fieldsFor(follower, matched, last).addTo(request);
         } catch (IllegalStateException e) {
-            LOG.debug("{}: no note for {}, because a term cannot be read", name, follower, e);
+            LOG.debug("{}: no extra fields for {}, because a term cannot be read", name, follower, e);
             return request;
         }
     }

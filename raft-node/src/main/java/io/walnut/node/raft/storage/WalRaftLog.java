@@ -551,7 +551,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     }
 
     /** Returns the link to the record of the entries that this member and its followers have acknowledged. */
-    public AcknowledgedEntries promisedEntries() {
+    public AcknowledgedEntries acknowledgedEntries() {
         return acknowledged;
     }
 

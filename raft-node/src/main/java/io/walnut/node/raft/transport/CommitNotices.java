@@ -5,17 +5,17 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Tells a follower of commits, so that its readers see new records. A request with entries does that for free. While such requests
- * follow commits promptly, a heartbeat is therefore sent only if the next one fails to come. Owned by the sending loop.
+ * Notifies a follower of commits, so that its readers see new records. Every request with entries carries the commit index anyway. While such requests
+ * follow commits promptly, a heartbeat is therefore sent only if the next request is late. Owned by the sending loop.
  */
 final class CommitNotices {
     private static final long PROMPT_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
-    private static final Duration PATIENCE = Duration.ofMillis(5);
+    private static final Duration MAX_DELAY = Duration.ofMillis(5);
 
     private final Loop loop;
     private final Runnable heartbeat;
     private long committed = -1;
-    private long told = -1;
+    private long notified = -1;
     private long committedNanos = System.nanoTime();
     private boolean busy;
     private boolean waiting;
@@ -27,7 +27,7 @@ final class CommitNotices {
 
     /** A request with entries names this commit index. */
     void sent(long index, boolean othersInFlight) {
-        told = Math.max(told, index);
+        notified = Math.max(notified, index);
         busy = othersInFlight || System.nanoTime() - committedNanos < PROMPT_NANOS;
     }
 
@@ -37,18 +37,18 @@ final class CommitNotices {
             committed = index;
             committedNanos = System.nanoTime();
         }
-        if (committed <= told) {
+        if (committed <= notified) {
             return;
         }
         if (!busy) {
-            told = committed;
+            notified = committed;
             heartbeat.run();
         } else if (!waiting) {
             waiting = true;
             long owed = committed;
-            loop.after(PATIENCE, () -> {
+            loop.after(MAX_DELAY, () -> {
                 waiting = false;
-                busy = told >= owed;
+                busy = notified >= owed;
                 committed(committed);
             });
         }

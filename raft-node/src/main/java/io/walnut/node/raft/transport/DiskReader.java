@@ -43,9 +43,9 @@ final class DiskReader {
     }
 
     /** Returns the entries of one request, as far as they are in memory. */
-    List<Entry> cached(long first, int most) {
+    List<Entry> cached(long first, int maxEntries) {
         WalRaftLog log = appender.log;
-        return log == null ? List.of() : batch(first, most, log::serializedIfCached);
+        return log == null ? List.of() : batch(first, maxEntries, log::serializedIfCached);
     }
 
     /**
@@ -55,7 +55,7 @@ final class DiskReader {
      * @return null if neither is possible now. The disk may recover or be repaired
      */
     @Nullable
-    Next next(long first, @Nullable TermIndex known, int most) {
+    Next next(long first, @Nullable TermIndex known, int maxEntries) {
         try {
             SnapshotInfo snapshot = appender.shouldInstallSnapshot();
             if (snapshot != null) {
@@ -71,7 +71,7 @@ final class DiskReader {
                 return null;
             }
             boolean atEnd = first >= appender.getRaftLog().getNextIndex();
-            List<Entry> batch = batch(first, most, this::read);
+            List<Entry> batch = batch(first, maxEntries, this::read);
             return batch.isEmpty() && !atEnd ? null : new Entries(previous, batch);
         } catch (IOException | ExecutionException | RuntimeException e) {
             warn("cannot send what follower " + appender.getFollowerId() + " needs next", e);
@@ -86,9 +86,9 @@ final class DiskReader {
         Entry get(long index);
     }
 
-    private List<Entry> batch(long first, int most, Source source) {
+    private List<Entry> batch(long first, int maxEntries, Source source) {
         List<Entry> batch = new ArrayList<>();
-        long end = Math.min(appender.getRaftLog().getNextIndex(), first + Math.min(most, REQUEST_ENTRIES));
+        long end = Math.min(appender.getRaftLog().getNextIndex(), first + Math.min(maxEntries, REQUEST_ENTRIES));
         long bytes = 0;
         for (long index = first; index < end && bytes < REQUEST_BYTES; index++) {
             Entry entry = source.get(index);

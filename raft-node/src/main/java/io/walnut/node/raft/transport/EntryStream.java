@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends a leader's entries to one follower, and counts what that acknowledges. Until the follower has accepted a request, the stream
+ * Sends a leader's entries to one follower, and records what the follower acknowledges. Until the follower has accepted a request, the stream
  * <i>probes</i>: it sends one entry at a time. Then many requests are in flight. After a refusal or a failure it goes back, ignores
  * the answers to what is in flight, and probes again. Owned by the sending loop, unless a method says otherwise.
  */
@@ -100,13 +100,13 @@ final class EntryStream {
     }
 
     private void sendDue() {
-        while (hasRoom()
+        while (maySend()
                 && (probing || follower.getNextIndex() < appender.getRaftLog().getNextIndex())) {
             long next = follower.getNextIndex();
-            int most = probing ? 1 : Integer.MAX_VALUE;
-            List<Entry> batch = previous == null ? List.of() : disk.cached(next, most);
+            int maxEntries = probing ? 1 : Integer.MAX_VALUE;
+            List<Entry> batch = previous == null ? List.of() : disk.cached(next, maxEntries);
             if (batch.isEmpty()) {
-                read(next, most);
+                read(next, maxEntries);
             } else {
                 try {
                     send(batch);
@@ -117,7 +117,7 @@ final class EntryStream {
         }
     }
 
-    private boolean hasRoom() {
+    private boolean maySend() {
         return !paused
                 && !reading
                 && (probing
@@ -125,11 +125,11 @@ final class EntryStream {
                         : requests < MAX_REQUESTS && bytes < MAX_BYTES);
     }
 
-    private void read(long next, int most) {
+    private void read(long next, int maxEntries) {
         reading = true;
         int askedIn = attempt;
         TermIndex known = previous;
-        var _ = CompletableFuture.supplyAsync(() -> disk.next(next, known, most), appender::withDisk)
+        var _ = CompletableFuture.supplyAsync(() -> disk.next(next, known, maxEntries), appender::withDisk)
                 .whenComplete((result, failure) -> {
                     boolean offered = loop.offer(() -> {
                         step(() -> {
@@ -187,8 +187,9 @@ final class EntryStream {
         notices.sent(request.getLeaderCommit(), requests > 0);
         requests++;
         bytesSinceHeartbeat += sent.bytes;
-        if (bytesSinceHeartbeat
-                > MAX_BYTES) { // its answer says whether the disk is full, however rare regular ones are
+        // The answer to a heartbeat says whether the follower's disk is full. Under load, the regular ones are too rare
+        // for that.
+        if (bytesSinceHeartbeat > MAX_BYTES) {
             bytesSinceHeartbeat = 0;
             appender.triggerHeartbeat();
         }
@@ -250,7 +251,7 @@ final class EntryStream {
         long end = appender.getRaftLog().getNextIndex();
         goBack(Math.min(wanted, end));
         if (wanted >= first) {
-            pauseIfRepeated(); // if the follower has committed what this leader lacks, no request will do
+            pauseIfRepeated(); // if the follower has committed what this leader lacks, no request can succeed
         }
     }
 

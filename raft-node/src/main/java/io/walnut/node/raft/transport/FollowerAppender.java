@@ -92,7 +92,7 @@ final class FollowerAppender extends LogAppenderBase {
     }
 
     /**
-     * Creates a request for so many entries, which are sent beside it. They must have been read before.
+     * Creates a request for {@code count} entries, which are sent beside it. They must have been read before.
      *
      * @param full whether to add the commit indexes of all members, and what the follower needs to notice that it has lost entries
      * @throws IllegalStateException if the term has changed, so that the entries may be those of another leader
@@ -111,8 +111,8 @@ final class FollowerAppender extends LogAppenderBase {
             request.addAllCommitInfos(getServer().getCommitInfos());
         }
         AppendEntriesRequestProto built = full && log != null
-                ? log.promisedEntries()
-                        .withNote(request.build(), getFollowerId().toString(), entries.matched())
+                ? log.acknowledgedEntries()
+                        .withLeaderFields(request.build(), getFollowerId().toString(), entries.matched())
                 : request.build();
         if (getServer().getInfo().getCurrentTerm() != term) { // last, because it vouches for everything read before
             throw new IllegalStateException("term " + term + " has ended");
@@ -120,7 +120,7 @@ final class FollowerAppender extends LogAppenderBase {
         return built;
     }
 
-    /** Does not take the server's lock, which a disk may hold. */
+    /** Does not take the server's lock, which may be held while the disk hangs. */
     @Override
     public boolean onFollowerTerm(long term) {
         try {

@@ -17,11 +17,11 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a follower says of itself in each answer to a heartbeat, in field numbers that Ratis does not use.
+ * What a follower reports about itself in each answer to a heartbeat, in field numbers that Ratis does not use.
  *
  * @param stateVersion the newest version of the replicated state that it supports
  * @param heapLimitBytes the heap that the state may take on it; 0 if it does not say
- * @param health null from older versions
+ * @param health null if the answer has no such field
  */
 public record FollowerFields(
         boolean storageFull,
@@ -36,7 +36,7 @@ public record FollowerFields(
     /** In KiB. */
     private static final int HEAP_LIMIT = 7426;
 
-    /** Returns an interceptor that adds the current note to this member's answers. */
+    /** Returns an interceptor that adds the current fields to this member's answers. */
     public static PeerCall.Interceptor from(Supplier<FollowerFields> self) {
         return (call, next) -> call.lane() == Lane.DATA
                 ? next.handle(call)
@@ -46,18 +46,18 @@ public record FollowerFields(
                                 : answer);
     }
 
-    /** Returns the last notes of a leader's followers, by id. One that no longer answers is included only if its disk was full. */
+    /** Returns the latest fields of a leader's followers, by id. A follower that no longer answers is included only if its disk was full. */
     public static Map<String, FollowerFields> heardBy(RaftServer.Division division) {
-        Map<String, FollowerFields> notes = new TreeMap<>();
+        Map<String, FollowerFields> byId = new TreeMap<>();
         LeaderState leader = LeaderSeam.ready(division);
         for (LogAppender appender : leader == null ? List.<LogAppender>of() : LeaderSeam.appenders(leader)) {
             Heartbeats follower = ((FollowerAppender) appender).heartbeats;
-            FollowerFields note = follower.note();
-            if (note != null && (note.storageFull || !follower.isFailing())) {
-                notes.put(appender.getFollowerId().toString(), note);
+            FollowerFields latest = follower.lastFields();
+            if (latest != null && (latest.storageFull || !follower.isFailing())) {
+                byId.put(appender.getFollowerId().toString(), latest);
             }
         }
-        return notes;
+        return byId;
     }
 
     /** Returns all followers of a leader, whether they answer or not. */
@@ -66,13 +66,13 @@ public record FollowerFields(
         LeaderState leader = LeaderSeam.ready(division);
         for (LogAppender appender : leader == null ? List.<LogAppender>of() : LeaderSeam.appenders(leader)) {
             Heartbeats follower = ((FollowerAppender) appender).heartbeats;
-            FollowerFields note = follower.isFailing() ? null : follower.note();
+            FollowerFields latest = follower.isFailing() ? null : follower.lastFields();
             readings.add(new MemberReading(
                     appender.getFollowerId().toString(),
                     division.getRaftConf().getPeer(appender.getFollowerId()) != null,
-                    note != null,
+                    latest != null,
                     appender.getFollower().getMatchIndex(),
-                    note == null ? null : note.health));
+                    latest == null ? null : latest.health));
         }
         return readings;
     }

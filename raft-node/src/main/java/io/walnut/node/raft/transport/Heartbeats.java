@@ -28,9 +28,9 @@ final class Heartbeats {
     private long answered;
     private volatile long confirmed;
     private volatile boolean failing;
-    private volatile @Nullable Heard last;
+    private volatile @Nullable LastReply last;
 
-    private record Heard(
+    private record LastReply(
             AppendEntriesReplyProto reply, long askedMs, long answeredMs, long askedNanos, long answeredNanos) {}
 
     Heartbeats(FollowerAppender appender) {
@@ -47,7 +47,7 @@ final class Heartbeats {
         }
     }
 
-    /** Has a heartbeat created after this call. Thread-safe. */
+    /** Requests a heartbeat that is created after this call. Thread-safe. */
     void trigger() {
         if (wanted.compareAndSet(false, true)) {
             appender.transport.control.execute(this::sendIfWanted);
@@ -64,17 +64,17 @@ final class Heartbeats {
         return failing;
     }
 
-    /** Null before the first answer. Thread-safe. */
+    /** The fields of the follower's last answer, or null before the first one. Thread-safe. */
     @Nullable
-    FollowerFields note() {
-        Heard heard = last;
-        return heard == null ? null : FollowerFields.of(heard.reply, heard.askedMs, heard.answeredMs);
+    FollowerFields lastFields() {
+        LastReply latest = last;
+        return latest == null ? null : FollowerFields.of(latest.reply, latest.askedMs, latest.answeredMs);
     }
 
     /** The follower's clock in its last answer, or null. Thread-safe. */
     ClusterClock.@Nullable Report clock() {
-        Heard heard = last;
-        return heard == null ? null : FollowerFields.clockOf(heard.reply, heard.askedNanos, heard.answeredNanos);
+        LastReply latest = last;
+        return latest == null ? null : FollowerFields.clockOf(latest.reply, latest.askedNanos, latest.answeredNanos);
     }
 
     private void sendIfWanted() {
@@ -102,18 +102,18 @@ final class Heartbeats {
                 .call(appender.getFollowerId(), Lane.CONTROL, request, AppendEntriesReplyProto.class)
                 .whenComplete((reply, failure) -> {
                     if (appender.isRunning() && (failure == null || count > answered)) {
-                        noteContact(failure);
+                        recordContact(failure);
                     }
                     if (reply != null) {
                         answered = Math.max(answered, count);
-                        last = new Heard(reply, askedMs, System.currentTimeMillis(), askedNanos, System.nanoTime());
+                        last = new LastReply(reply, askedMs, System.currentTimeMillis(), askedNanos, System.nanoTime());
                         handle(reply, number, matched);
                         sendIfWanted();
                     }
                 });
     }
 
-    private void noteContact(@Nullable Throwable failure) {
+    private void recordContact(@Nullable Throwable failure) {
         if (failure != null && !failing) {
             failing = true;
             LOG.warn(

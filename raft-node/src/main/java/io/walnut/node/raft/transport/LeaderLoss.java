@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Starts an election without waiting for the timeout when the leader's process has ended: its connection breaks, and its port
  * refuses a new one. A leader that only pauses, or whose machine does not answer, is left to the timeout. The followers take turns
- * in the order of their ids, so that they do not split the vote. A follower that still hears the leader refuses the pre-vote.
+ * in the candidates of their ids, so that they do not split the vote. A follower that still hears the leader refuses the pre-vote.
  */
 final class LeaderLoss {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderLoss.class);
@@ -71,15 +71,15 @@ final class LeaderLoss {
             return;
         }
         LOG.info("node={}: leader {} has ended; electing another one", server.getId(), member);
-        List<RaftPeerId> order = division.getRaftConf().getCurrentPeers().stream()
+        List<RaftPeerId> candidates = division.getRaftConf().getCurrentPeers().stream()
                 .map(RaftPeer::getId)
                 .filter(id -> !id.equals(member))
                 .sorted(Comparator.comparing(RaftPeerId::toString))
                 .toList();
         Thread.sleep(SETTLE);
-        // Forgotten each time, because a last request of the leader may have been waiting here.
-        for (int turn = 0; turn < ROUNDS * order.size() && ElectionPause.forgetLeader(division, term); turn++) {
-            if (order.get(turn % order.size()).equals(server.getId())) {
+        // Forget the leader again in each turn, because its last request may still have been queued here.
+        for (int turn = 0; turn < ROUNDS * candidates.size() && ElectionPause.forgetLeader(division, term); turn++) {
+            if (candidates.get(turn % candidates.size()).equals(server.getId())) {
                 ElectionPause.standNow(division, turn == 0 ? Duration.ZERO : TURN);
             }
             Thread.sleep(TURN);

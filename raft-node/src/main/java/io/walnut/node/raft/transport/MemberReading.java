@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * One member as the leader sees it. This may be the leader itself.
  *
- * @param health null if the member does not answer, or runs an older version
+ * @param health null if the member does not answer
  */
 public record MemberReading(
         String node,

@@ -19,8 +19,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
 
 /** Requests between members that Raft does not have. Each travels in Ratis's envelope for clients: a name, a newline, and the bytes. */
 public final class PeerRequests {
-    static final Duration PATIENCE = Duration.ofSeconds(30);
-    private static final int MOST_RUNNING = 16;
+    static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final int MAX_RUNNING = 16;
 
     /** Answers requests of one name, several at a time. May block. The sender gets the message of an exception. */
     @FunctionalInterface
@@ -54,11 +54,11 @@ public final class PeerRequests {
     public static PeerCall.Interceptor serve(String name, Handler handler) {
         ByteString prefix = prefix(name);
         var threads = new ThreadPoolExecutor(
-                MOST_RUNNING,
-                MOST_RUNNING,
+                MAX_RUNNING,
+                MAX_RUNNING,
                 2,
                 TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(MOST_RUNNING),
+                new LinkedBlockingQueue<>(MAX_RUNNING),
                 Thread.ofPlatform().daemon().name("peer-" + name).factory(),
                 (_, _) -> {
                     throw new IllegalStateException("too many requests at once; try again later");

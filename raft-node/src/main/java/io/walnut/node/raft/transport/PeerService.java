@@ -55,13 +55,13 @@ final class PeerService implements PeerCall.Handler {
             return switch (call.request()) {
                 case AppendEntriesRequestProto request -> append(request, call.entries());
                 case RequestVoteRequestProto vote -> {
-                    RequestVoteReplyProto given = roster.equals(Roster.NONE)
+                    RequestVoteReplyProto granted = roster.equals(Roster.NONE)
                             ? null
                             : MemberSeam.grantVoteIf(
                                     division(vote.getServerRequest()),
                                     vote,
                                     facts -> VotingRule.grantVote(facts).effect() == VotingRule.Effect.GRANT_VOTE);
-                    yield CompletableFuture.completedFuture(given == null ? server.requestVote(vote) : given);
+                    yield CompletableFuture.completedFuture(granted == null ? server.requestVote(vote) : granted);
                 }
                 case InstallSnapshotRequestProto part ->
                     CompletableFuture.completedFuture(
@@ -98,10 +98,10 @@ final class PeerService implements PeerCall.Handler {
             LeaderSeam.synced(division); // this member may have been elected meanwhile
         });
         LeaderRequest running = LeaderRequest.of(request);
-        FollowerFastPath steady = isPlain(request, entries)
+        FollowerFastPath fastPath = isPlain(request, entries)
                 ? FollowerFastPath.begin(division, request, entries.getLast().index())
                 : null;
-        if (steady == null) {
+        if (fastPath == null) {
             AppendEntriesRequestProto whole = forRatis(request, entries);
             long configuration = division.getRaftConf().getLogEntryIndex();
             try {
@@ -120,7 +120,7 @@ final class PeerService implements PeerCall.Handler {
         } catch (RuntimeException | Error e) {
             durable = CompletableFuture.failedFuture(e);
         }
-        var _ = durable.whenCompleteAsync((_, failure) -> steady.end(failure == null), storing); // after the answer
+        var _ = durable.whenCompleteAsync((_, failure) -> fastPath.end(failure == null), storing); // after the answer
         return durable.thenApply(last -> AppendEntriesReplyProto.newBuilder()
                 .setResult(AppendEntriesReplyProto.AppendResult.SUCCESS)
                 .setMatchIndex(last)

@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The connections of one member, and their threads. Thread-safe. */
 final class PeerTransport implements RaftServerRpc {
-    /** A request may take a millisecond longer for so many bytes, so that a slow network still gets the largest one through. */
+    /** The timeout of a request grows by a millisecond for this many bytes, so that large requests succeed on a slow network. */
     private static final int BYTES_PER_MILLI = 256;
     /** The last part of a snapshot is answered when all of it is durable. */
     private static final Duration INSTALLATION = Duration.ofMinutes(1);
@@ -66,7 +66,7 @@ final class PeerTransport implements RaftServerRpc {
 
     private final RaftServer server;
     private final WalnutRpc.Setup setup;
-    private final ConnectionGate door;
+    private final ConnectionGate gate;
     private final Duration timeout;
     /** At most one task for each link, and one for {@link LeaderLoss}. */
     private final ExecutorService blocking;
@@ -81,7 +81,7 @@ final class PeerTransport implements RaftServerRpc {
         this.server = server;
         this.setup = setup;
         this.snapshotThrottle = new SnapshotThrottle(setup.snapshotBytesPerSecond(), System::nanoTime);
-        this.door = PeerPort.door(setup.guard());
+        this.gate = PeerPort.newGate(setup.access());
         this.timeout = Duration.ofMillis(
                 RaftServerConfigKeys.Rpc.requestTimeout(server.getProperties()).toLong(TimeUnit.MILLISECONDS));
         this.control = new Loop("peer-control");
@@ -100,7 +100,7 @@ final class PeerTransport implements RaftServerRpc {
         }
         port = new PeerPort(
                 server.getId().toString(),
-                door,
+                gate,
                 setup.address(),
                 control,
                 storing,
@@ -120,12 +120,12 @@ final class PeerTransport implements RaftServerRpc {
                         setup.roster().withSenderFields(request),
                         entries,
                         type,
-                        patience(request).plusMillis(Entry.size(entries) / BYTES_PER_MILLI));
+                        timeoutFor(request).plusMillis(Entry.size(entries) / BYTES_PER_MILLI));
     }
 
-    private Duration patience(MessageLite request) {
+    private Duration timeoutFor(MessageLite request) {
         if (request instanceof RaftClientRequestProto) {
-            return PeerRequests.PATIENCE;
+            return PeerRequests.TIMEOUT;
         }
         return request instanceof InstallSnapshotRequestProto part
                         && part.getSnapshotChunk().getDone()
@@ -140,7 +140,7 @@ final class PeerTransport implements RaftServerRpc {
                     case BULK, SNAPSHOT -> asking;
                     case CONTROL -> control;
                 },
-                door,
+                gate,
                 blocking,
                 route.lane,
                 server.getId().toString(),
@@ -162,7 +162,7 @@ final class PeerTransport implements RaftServerRpc {
         return IOUtils.getFromFuture(
                 call(to, lane, request, type),
                 () -> "a call to " + to,
-                TimeDuration.valueOf(2 * patience(request).toMillis(), TimeUnit.MILLISECONDS));
+                TimeDuration.valueOf(2 * timeoutFor(request).toMillis(), TimeUnit.MILLISECONDS));
     }
 
     @Override

@@ -26,7 +26,7 @@ final class ReadConfirmations {
     private final Deque<Round> pending = new ArrayDeque<>();
     private long nextHeartbeat = 1;
 
-    /** The reads at one index that heartbeats from number {@code first} on confirm. */
+    /** Reads that share one index. Heartbeats with the number {@code first} or higher confirm them. */
     private record Round(
             RaftServer.Division division,
             LeaderState leader,
@@ -51,7 +51,7 @@ final class ReadConfirmations {
         }
     }
 
-    /** Completes with an index up to which every entry lies that was acknowledged before this call. */
+    /** Completes with an index that covers every entry that was acknowledged before this call. */
     CompletableFuture<Long> confirm(RaftServer.Division division) {
         // Before a leader has applied the first entry of its term, it does not know what is committed.
         LeaderState leader = LeaderSeam.ready(division);

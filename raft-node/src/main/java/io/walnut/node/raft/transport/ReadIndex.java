@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the index that a member must have applied before a read is linearizable. Thread-safe. */
 public final class ReadIndex {
-    /** With more questions on their way, the reads of a follower share the next one. */
-    private static final int MAX_QUESTIONS = 4;
+    /** With this many requests to the leader in flight, further reads share the next request. */
+    private static final int MAX_REQUESTS = 4;
 
     private final RaftServer.Division division;
     private final @Nullable PeerTransport transport;
@@ -19,7 +19,7 @@ public final class ReadIndex {
 
     // Guarded by this.
     private @Nullable RaftPeerId asked;
-    private final Set<Object> questions = new HashSet<>();
+    private final Set<Object> requests = new HashSet<>();
     private @Nullable CompletableFuture<Long> next;
 
     public ReadIndex(RaftServer.Division division) {
@@ -28,7 +28,7 @@ public final class ReadIndex {
         this.confirmations = transport == null ? new ReadConfirmations() : transport.reads;
     }
 
-    /** Completes with an index up to which every entry lies that any member acknowledged before this call. */
+    /** Completes with an index that covers every entry that any member acknowledged before this call. */
     public CompletableFuture<Long> find() {
         CompletableFuture<Long> answer;
         synchronized (this) {
@@ -41,23 +41,23 @@ public final class ReadIndex {
 
     private void askNext() {
         RaftPeerId leader = division.getInfo().getLeaderId();
-        Object question = new Object();
+        Object request = new Object();
         CompletableFuture<Long> answer;
         synchronized (this) {
-            if (!Objects.equals(leader, asked)) { // a silent leader must not hold up questions to its successor
+            if (!Objects.equals(leader, asked)) { // a silent leader must not hold up requests to its successor
                 asked = leader;
-                questions.clear();
+                requests.clear();
             }
             answer = next;
-            if (answer == null || questions.size() >= MAX_QUESTIONS) {
+            if (answer == null || requests.size() >= MAX_REQUESTS) {
                 return;
             }
             next = null;
-            questions.add(question);
+            requests.add(request);
         }
         var _ = ask(leader).whenComplete((index, failure) -> {
             synchronized (this) {
-                questions.remove(question);
+                requests.remove(request);
             }
             boolean _ = failure == null ? answer.complete(index) : answer.completeExceptionally(failure);
             askNext();

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One attempt of a leader to install a snapshot at a follower. See ADR 7. */
 final class SnapshotInstallation {
-    private static final long LOOK_EVERY_MS = 200;
+    private static final long POLL_INTERVAL_MS = 200;
 
     private final FollowerAppender appender;
     private final SnapshotInfo snapshot;
@@ -138,7 +138,7 @@ final class SnapshotInstallation {
                 leader, appender.getFollowerId().toString(), Lane.SNAPSHOT, SnapshotReceiver.REQUESTS, request);
         while (appender.isRunning()) {
             try {
-                return answer.get(LOOK_EVERY_MS, TimeUnit.MILLISECONDS);
+                return answer.get(POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException e) {
                 if (appender.heartbeats.isFailing()) {
                     throw new IOException("the follower answers no heartbeats");

@@ -12,7 +12,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 
 /**
  * The trace contexts that go to a follower with traced entries, in a field number of the request that Ratis does not use. They are
- * not part of the entries, so they reach no disk, and older versions ignore them.
+ * not part of the entries, so they are never written to disk.
  */
 public final class TraceFields {
     /** Repeated. */

@@ -28,7 +28,7 @@ public final class WalnutRpc implements RpcType {
      */
     public record Setup(
             InetSocketAddress address,
-            AccessControl guard,
+            AccessControl access,
             List<PeerCall.Interceptor> interceptors,
             Roster roster,
             long snapshotBytesPerSecond) {

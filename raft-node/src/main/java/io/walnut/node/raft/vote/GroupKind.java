@@ -3,7 +3,7 @@ package io.walnut.node.raft.vote;
 import java.util.UUID;
 
 /**
- * Where a group comes from, as its id tells. The id is the one thing that an empty member must have right to take part at all, so
+ * Where a group comes from, encoded in its id. An empty member needs the correct id to take part at all, so
  * no mistake in its configuration can hide the kind from it. The special ids are UUIDs of version 8 with a fixed first half.
  */
 public enum GroupKind {
@@ -13,7 +13,7 @@ public enum GroupKind {
     EMBEDDED,
     /** An embedded group whose promotion has begun. Nothing may run on its directory. */
     PROMOTING,
-    /** The first member brought records along, which empty members must not outvote. */
+    /** The first member began with records, from embedded logs or a backup. Empty members must not outvote it. */
     PROMOTED;
 
     /** The name of the member of an embedded group. */

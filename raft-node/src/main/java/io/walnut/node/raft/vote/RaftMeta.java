@@ -49,7 +49,7 @@ public final class RaftMeta {
             restore(
                     meta,
                     problem.get(),
-                    VoteStore.readTwin(groupDirectory.resolve(VoteStore.FILE_NAME)),
+                    VoteStore.readCopy(groupDirectory.resolve(VoteStore.FILE_NAME)),
                     groupId,
                     peerId);
         }
@@ -69,33 +69,33 @@ public final class RaftMeta {
         if (!Files.exists(meta)) {
             return Optional.of("is missing");
         }
-        Properties found = new Properties();
+        Properties properties = new Properties();
         try (Reader reader = Files.newBufferedReader(meta)) {
-            found.load(reader);
-            Long.parseLong(found.getProperty(TERM, ""));
-            return found.getProperty(VOTED_FOR) == null ? Optional.of("names no vote") : Optional.empty();
+            properties.load(reader);
+            Long.parseLong(properties.getProperty(TERM, ""));
+            return properties.getProperty(VOTED_FOR) == null ? Optional.of("names no vote") : Optional.empty();
         } catch (IOException | IllegalArgumentException e) {
             return Optional.of("cannot be read (" + e + ")");
         }
     }
 
-    private static void restore(Path meta, String problem, @Nullable VoteFile twin, UUID groupId, String peerId)
+    private static void restore(Path meta, String problem, @Nullable VoteFile copy, UUID groupId, String peerId)
             throws IOException {
-        if (twin == null) {
+        if (copy == null) {
             throw new StartRefusedException(
                     Reason.VOTE_LOST,
                     meta,
                     "the term and vote are lost: this file " + problem + ", and its copy 'votes' is missing");
         }
-        if (!twin.groupId().equals(groupId) || !twin.peerId().equals(peerId)) {
-            throw VoteStore.foreign(meta, twin, groupId, peerId);
+        if (!copy.groupId().equals(groupId) || !copy.peerId().equals(peerId)) {
+            throw VoteStore.foreign(meta, copy, groupId, peerId);
         }
         Properties vote = new Properties();
-        vote.setProperty(TERM, Long.toString(twin.current().term()));
-        vote.setProperty(VOTED_FOR, twin.current().votedFor());
+        vote.setProperty(TERM, Long.toString(copy.current().term()));
+        vote.setProperty(VOTED_FOR, copy.current().votedFor());
         StringWriter text = new StringWriter();
         vote.store(text, null);
         DurableFiles.replace(meta, UTF_8.encode(text.toString()));
-        LOG.warn("{} {}; restored it from its copy 'votes': {}", meta, problem, twin.current());
+        LOG.warn("{} {}; restored it from its copy 'votes': {}", meta, problem, copy.current());
     }
 }

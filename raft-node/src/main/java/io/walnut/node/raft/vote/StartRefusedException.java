@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * Thrown when a group member's directory cannot be trusted, so that starting on it could break a promise to the other members: a
- * vote or an acknowledged entry.
+ * Thrown when a group member's directory cannot be trusted, because the member may have forgotten a vote or an
+ * acknowledged entry that the other members rely on.
  */
 public final class StartRefusedException extends IOException {
     private static final long serialVersionUID = 1L;
@@ -14,14 +14,14 @@ public final class StartRefusedException extends IOException {
     public enum Reason {
         /** The directory was written by another group or another member. */
         FOREIGN_DIRECTORY,
-        /** The directory was written by a group that has the same id, but was founded separately. */
+        /** The directory was written by a group that has the same id, but was bootstrapped separately. */
         OTHER_HISTORY,
         /** A file is intact, but of a format that this version does not know. */
         NEWER_FORMAT,
         /** The member has a term or a vote, but the second copy of it is missing. */
-        VOTE_TWIN_MISSING,
+        VOTE_COPY_MISSING,
         /** The second copy of the vote does not match its checksum. */
-        VOTE_TWIN_CORRUPT,
+        VOTE_COPY_CORRUPT,
         /** The two copies of the vote differ in a way that no crash explains. */
         VOTE_MISMATCH,
         /** The log has entries, but the term and vote are missing or those of a new member. */
@@ -41,12 +41,12 @@ public final class StartRefusedException extends IOException {
      * Creates an exception whose message also says what the operator can do.
      *
      * @param where the file or directory that cannot be trusted
-     * @param found what is wrong with it
+     * @param problem what is wrong with it
      */
-    public StartRefusedException(Reason reason, Path where, String found) {
-        super(where + ": " + found + ". Refusing to start: " + whatToDo(reason));
+    public StartRefusedException(Reason reason, Path where, String problem) {
+        super(where + ": " + problem + ". Refusing to start: " + whatToDo(reason));
         this.reason = reason;
-        this.finding = where + ": " + found;
+        this.finding = where + ": " + problem;
     }
 
     private static String whatToDo(Reason reason) {
@@ -62,7 +62,7 @@ public final class StartRefusedException extends IOException {
             case RECORDS_LOST, WATERMARK_DAMAGED ->
                 "restore the newest copy of the data directory; or, to continue with the records that are left, delete this file"
                         + " and start the node again";
-            case VOTE_TWIN_MISSING, VOTE_TWIN_CORRUPT, VOTE_MISMATCH, VOTE_LOST, SNAPSHOT_MISSING ->
+            case VOTE_COPY_MISSING, VOTE_COPY_CORRUPT, VOTE_MISMATCH, VOTE_LOST, SNAPSHOT_MISSING ->
                 "keep the directory, and start this member with an empty one while all other members are running, as described in"
                         + " docs/operate/members.md, \"Lost disks\". A single node needs its backup";
         };

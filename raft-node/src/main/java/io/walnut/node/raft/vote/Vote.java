@@ -9,7 +9,7 @@ package io.walnut.node.raft.vote;
 record Vote(long term, String votedFor) {
     static final Vote NONE = new Vote(0, "");
 
-    /** Stands for a vote that may have been given to anybody. No member has this id. */
+    /** Stands for a vote that may have been given to any member. No member has this id. */
     static final String UNKNOWN = "?";
 
     @Override

@@ -24,21 +24,21 @@ import org.slf4j.LoggerFactory;
  * At start, the first row that matches decides:
  *
  * <pre>
- *   twin      raft-meta          log        verdict
+ *   votes     raft-meta          log        verdict
  *   --------  -----------------  ---------  -------------------------------------------
  *   valid     default            not empty  refused: VOTE_LOST (Ratis formatted an emptied directory)
- *   valid     as twin.current    any        this vote
- *   valid     as twin.previous   any        the twin's current vote: a crash came between the two writes
+ *   valid     as its current     any        this vote
+ *   valid     as its previous    any        the current vote in 'votes': a crash came between the two writes
  *   valid     default            empty      refused: VOTE_LOST
  *   valid     anything else      any        refused: VOTE_MISMATCH
- *   corrupt   any                any        refused: VOTE_TWIN_CORRUPT
+ *   corrupt   any                any        refused: VOTE_COPY_CORRUPT
  *   foreign   any                any        refused: FOREIGN_DIRECTORY
  *   missing   default            empty      a new member
  *   missing   default            not empty  refused: VOTE_LOST
- *   missing   other              any        refused: VOTE_TWIN_MISSING
+ *   missing   other              any        refused: VOTE_COPY_MISSING
  * </pre>
  *
- * <p>A member that others can help is refused only for a foreign directory: see {@link #recover}.
+ * <p>A member that can catch up from others is refused only for a foreign directory or a newer format: see {@link #recover}.
  *
  * <p>Not thread-safe, except for {@link #takeFailure}: Ratis calls the rest with its server lock held.
  */
@@ -75,12 +75,12 @@ public final class VoteStore {
     public static VoteStore open(
             Path groupDirectory, UUID groupId, String peerId, RaftStorageMetadataFile meta, boolean logIsEmpty)
             throws IOException {
-        Vote found = vote(meta.getMetadata());
-        VoteFile twin = readTwin(groupDirectory.resolve(FILE_NAME));
-        Vote verdict = decide(groupDirectory, groupId, peerId, found, twin, logIsEmpty);
-        VoteStore store = new VoteStore(groupDirectory, groupId, peerId, meta, found);
-        if (twin == null || !verdict.equals(found)) {
-            LOG.info("votes: group={} peer={} {} (raft-meta had {})", groupId, peerId, verdict, found);
+        Vote inRatisFile = vote(meta.getMetadata());
+        VoteFile copy = readCopy(groupDirectory.resolve(FILE_NAME));
+        Vote verdict = decide(groupDirectory, groupId, peerId, inRatisFile, copy, logIsEmpty);
+        VoteStore store = new VoteStore(groupDirectory, groupId, peerId, meta, inRatisFile);
+        if (copy == null || !verdict.equals(inRatisFile)) {
+            LOG.info("votes: group={} peer={} {} (raft-meta had {})", groupId, peerId, verdict, inRatisFile);
             store.persist(verdict);
         }
         DurableFiles.syncDirectory(store.metaDirectory);
@@ -96,11 +96,11 @@ public final class VoteStore {
             Path groupDirectory, UUID groupId, String peerId, RaftStorageMetadataFile meta, boolean logIsEmpty)
             throws IOException {
         Path file = groupDirectory.resolve(FILE_NAME);
-        Vote found = vote(meta.getMetadata());
-        VoteFile twin = null;
+        Vote inRatisFile = vote(meta.getMetadata());
+        VoteFile copy = null;
         try {
-            twin = readTwin(file);
-            var _ = decide(groupDirectory, groupId, peerId, found, twin, logIsEmpty);
+            copy = readCopy(file);
+            var _ = decide(groupDirectory, groupId, peerId, inRatisFile, copy, logIsEmpty);
         } catch (StartRefusedException e) {
             if (e.reason() == Reason.FOREIGN_DIRECTORY || e.reason() == Reason.NEWER_FORMAT) {
                 throw e;
@@ -109,11 +109,12 @@ public final class VoteStore {
                     "the stored vote cannot be trusted, so this node gives none until it has caught up: {}",
                     e.finding());
             LostEntryDetector.forfeitVote(groupDirectory);
-            if (e.reason() == Reason.VOTE_TWIN_CORRUPT) {
+            if (e.reason() == Reason.VOTE_COPY_CORRUPT) {
                 Files.copy(file, file.resolveSibling(FILE_NAME + ".quarantined"), StandardCopyOption.REPLACE_EXISTING);
             }
-            long term = Math.max(found.term(), twin == null ? 0 : twin.current().term());
-            new VoteStore(groupDirectory, groupId, peerId, meta, found).persist(new Vote(term, Vote.UNKNOWN));
+            long term = Math.max(
+                    inRatisFile.term(), copy == null ? 0 : copy.current().term());
+            new VoteStore(groupDirectory, groupId, peerId, meta, inRatisFile).persist(new Vote(term, Vote.UNKNOWN));
         }
     }
 
@@ -127,12 +128,12 @@ public final class VoteStore {
     }
 
     /** Returns the vote to continue with, as in the table above. Package-private so that a test can check every row. */
-    static Vote decide(Path where, UUID groupId, String peerId, Vote meta, @Nullable VoteFile twin, boolean logIsEmpty)
+    static Vote decide(Path where, UUID groupId, String peerId, Vote meta, @Nullable VoteFile copy, boolean logIsEmpty)
             throws StartRefusedException {
-        if (twin == null) {
+        if (copy == null) {
             if (!meta.equals(Vote.NONE)) {
                 throw new StartRefusedException(
-                        Reason.VOTE_TWIN_MISSING, where, "raft-meta has " + meta + ", but the file 'votes' is missing");
+                        Reason.VOTE_COPY_MISSING, where, "raft-meta has " + meta + ", but the file 'votes' is missing");
             }
             if (!logIsEmpty) {
                 throw new StartRefusedException(
@@ -142,37 +143,37 @@ public final class VoteStore {
             }
             return Vote.NONE;
         }
-        if (!twin.groupId().equals(groupId) || !twin.peerId().equals(peerId)) {
-            throw foreign(where, twin, groupId, peerId);
+        if (!copy.groupId().equals(groupId) || !copy.peerId().equals(peerId)) {
+            throw foreign(where, copy, groupId, peerId);
         }
-        if (meta.equals(twin.current()) || meta.equals(twin.previous())) {
+        if (meta.equals(copy.current()) || meta.equals(copy.previous())) {
             if (meta.equals(Vote.NONE) && !logIsEmpty) {
                 throw new StartRefusedException(
                         Reason.VOTE_LOST, where, "the log has entries, but raft-meta is that of a new member");
             }
-            return twin.current();
+            return copy.current();
         }
         if (meta.equals(Vote.NONE)) {
             throw new StartRefusedException(
                     Reason.VOTE_LOST,
                     where,
-                    "the file 'votes' has " + twin.current() + ", but raft-meta is that of a new member");
+                    "the file 'votes' has " + copy.current() + ", but raft-meta is that of a new member");
         }
         throw new StartRefusedException(
-                Reason.VOTE_MISMATCH, where, "raft-meta has " + meta + ", but the file 'votes' has " + twin.current());
+                Reason.VOTE_MISMATCH, where, "raft-meta has " + meta + ", but the file 'votes' has " + copy.current());
     }
 
-    static StartRefusedException foreign(Path where, VoteFile twin, UUID groupId, String peerId) {
+    static StartRefusedException foreign(Path where, VoteFile copy, UUID groupId, String peerId) {
         return new StartRefusedException(
                 Reason.FOREIGN_DIRECTORY,
                 where,
-                "belongs to member " + twin.peerId() + " of group " + twin.groupId() + ", not to member " + peerId
+                "belongs to member " + copy.peerId() + " of group " + copy.groupId() + ", not to member " + peerId
                         + " of group " + groupId);
     }
 
     /** Durably gives the vote of a stopped member to another identity. */
     public static void reassign(Path groupDirectory, UUID groupId, String peerId) throws IOException {
-        VoteFile old = requireTwin(groupDirectory);
+        VoteFile old = requireCopy(groupDirectory);
         DurableFiles.replace(
                 groupDirectory.resolve(FILE_NAME),
                 new VoteFile(groupId, peerId, old.current(), old.previous()).encode());
@@ -180,15 +181,15 @@ public final class VoteStore {
 
     /** Returns the member that a stopped member voted for in its latest term, or an empty string. */
     public static String lastVote(Path groupDirectory) throws IOException {
-        return requireTwin(groupDirectory).current().votedFor();
+        return requireCopy(groupDirectory).current().votedFor();
     }
 
-    private static VoteFile requireTwin(Path groupDirectory) throws IOException {
-        VoteFile twin = readTwin(groupDirectory.resolve(FILE_NAME));
-        if (twin == null) {
-            throw new StartRefusedException(Reason.VOTE_TWIN_MISSING, groupDirectory, "the file 'votes' is missing");
+    private static VoteFile requireCopy(Path groupDirectory) throws IOException {
+        VoteFile copy = readCopy(groupDirectory.resolve(FILE_NAME));
+        if (copy == null) {
+            throw new StartRefusedException(Reason.VOTE_COPY_MISSING, groupDirectory, "the file 'votes' is missing");
         }
-        return twin;
+        return copy;
     }
 
     /** Returns the stored term and vote. */
@@ -239,12 +240,12 @@ public final class VoteStore {
      *
      * @throws StartRefusedException if it is damaged
      */
-    static @Nullable VoteFile readTwin(Path file) throws IOException {
+    static @Nullable VoteFile readCopy(Path file) throws IOException {
         if (!Files.exists(file)) {
             return null;
         }
-        Optional<VoteFile> twin = VoteFile.decode(DurableFiles.readUnlessNewer(file, VoteFile.MAGIC));
-        return twin.orElseThrow(() ->
-                new StartRefusedException(Reason.VOTE_TWIN_CORRUPT, file, "the checksum does not match the content"));
+        Optional<VoteFile> copy = VoteFile.decode(DurableFiles.readUnlessNewer(file, VoteFile.MAGIC));
+        return copy.orElseThrow(() ->
+                new StartRefusedException(Reason.VOTE_COPY_CORRUPT, file, "the checksum does not match the content"));
     }
 }

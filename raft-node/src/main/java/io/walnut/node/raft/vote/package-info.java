@@ -1,4 +1,7 @@
-/** Keeps what a member must never forget: its term and vote, and how many entries it has acknowledged. */
+/**
+ * Decides whether a member may vote ({@code VotingRule}), and stores what it must never forget: its term and vote ({@code VoteStore}),
+ * and how many entries it has acknowledged ({@code LostEntryDetector}).
+ */
 @NullMarked
 package io.walnut.node.raft.vote;
 

@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  * Ratis's updater always switches threads, and can miss a commit for 100 ms. See ADR 27. Thread-safe.
  */
 public final class Applier extends StateMachineUpdater {
-    /** After this time, a thread that has other work leaves the rest to the applier's own. */
-    private static final long BORROWED_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+    /** A thread that has other work applies entries for at most this long, and leaves the rest to the applier's thread. */
+    private static final long MAX_INLINE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
     private final RaftServerImpl server;
     private final RaftLog log;
@@ -40,8 +40,8 @@ public final class Applier extends StateMachineUpdater {
     private final LongConsumer onApplied;
     private final Thread thread;
     /** Held while the state machine is called. */
-    private final ReentrantLock turn = new ReentrantLock();
-    /** Taken before the server's lock, for which no thread can wait with a time limit. */
+    private final ReentrantLock applying = new ReentrantLock();
+    /** Taken before the server's lock. Unlike that monitor, it can be acquired with a timeout. */
     private final ReentrantLock appending = new ReentrantLock();
 
     private final AtomicReference<@Nullable CompletableFuture<Long>> snapshot = new AtomicReference<>();
@@ -53,7 +53,7 @@ public final class Applier extends StateMachineUpdater {
     private volatile boolean writing;
     /** The thread of the last snapshot. */
     private volatile @Nullable Thread writer;
-    /** Whether the holder of the server's lock applies what it commits when it has released the lock. Guarded by that lock. */
+    /** Whether the thread that holds the server's lock will apply its commits after releasing it. Guarded by that lock. */
     private boolean deferred;
 
     /** A state machine that needs no transaction to apply a command. */
@@ -135,7 +135,7 @@ public final class Applier extends StateMachineUpdater {
     /** Runs a commit with the server's lock held, and then applies its entries. Returns false if an append keeps that lock. */
     boolean afterCommit(Runnable commit) {
         try {
-            if (!appending.tryLock(BORROWED_NANOS, TimeUnit.NANOSECONDS)) {
+            if (!appending.tryLock(MAX_INLINE_NANOS, TimeUnit.NANOSECONDS)) {
                 return false;
             }
         } catch (InterruptedException e) {
@@ -177,12 +177,12 @@ public final class Applier extends StateMachineUpdater {
     }
 
     private void applyFromMemory() {
-        if (turn.isHeldByCurrentThread() || turn.hasQueuedThreads() || !turn.tryLock()) {
+        if (applying.isHeldByCurrentThread() || applying.hasQueuedThreads() || !applying.tryLock()) {
             return;
         }
         try {
             long begin = System.nanoTime();
-            while (!stopping && isDue(log.getLastCommittedIndex()) && System.nanoTime() - begin < BORROWED_NANOS) {
+            while (!stopping && isDue(log.getLastCommittedIndex()) && System.nanoTime() - begin < MAX_INLINE_NANOS) {
                 if (applyUnanswered(false)) {
                     continue;
                 }
@@ -195,7 +195,7 @@ public final class Applier extends StateMachineUpdater {
         } catch (IOException | RuntimeException | Error e) {
             failure = e;
         } finally {
-            turn.unlock();
+            applying.unlock();
         }
     }
 
@@ -205,7 +205,7 @@ public final class Applier extends StateMachineUpdater {
     }
 
     /**
-     * Applies the next entry and returns true if it is a command for whose answer no one waits. Only a leader answers, and only the
+     * Applies the next entry and returns true if it is a command whose result no caller waits for. Only a leader answers, and only the
      * commands of its own term.
      */
     private boolean applyUnanswered(boolean mayRead) throws IOException {
@@ -259,7 +259,7 @@ public final class Applier extends StateMachineUpdater {
     }
 
     private void work() {
-        turn.lock();
+        applying.lock();
         try {
             if (reload.getAndSet(false)) {
                 stateMachine.reinitialize();
@@ -282,7 +282,7 @@ public final class Applier extends StateMachineUpdater {
         } catch (IOException | RuntimeException | Error e) {
             failure = e;
         } finally {
-            turn.unlock();
+            applying.unlock();
         }
     }
 
@@ -351,13 +351,13 @@ public final class Applier extends StateMachineUpdater {
         if (last != null) {
             last.join();
         }
-        turn.lock();
+        applying.lock();
         try {
             stateMachine.close();
         } catch (IOException e) {
             LOG.warn("{}: cannot close the state machine", server.getMemberId(), e);
         } finally {
-            turn.unlock();
+            applying.unlock();
         }
     }
 }

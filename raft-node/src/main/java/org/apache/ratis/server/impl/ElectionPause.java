@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import org.apache.ratis.server.RaftServer;
 
-/** Keeps a member from standing for election, or has it stand before its timeout. */
+/** Pauses a member's elections, or starts one before its timeout. The callers decide whether the member may stand. */
 public final class ElectionPause {
     private ElectionPause() {}
 

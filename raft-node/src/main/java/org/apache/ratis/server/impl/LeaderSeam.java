@@ -35,7 +35,7 @@ public final class LeaderSeam {
         Objects.requireNonNull(UPDATE_COMMIT);
     }
 
-    /** Returns the state of this member as a leader that has applied the first entry of its term, or null if it is none. */
+    /** Returns the state of this member as a leader that has applied the first entry of its term, or null if it is not such a leader. */
     public static @Nullable LeaderState ready(RaftServer.Division division) {
         return ((RaftServerImpl) division)
                 .getRole()
@@ -53,7 +53,7 @@ public final class LeaderSeam {
         return ((RaftServerImpl) division).getRaftConf().hasMajority(others, division.getId());
     }
 
-    /** Commits and applies what a follower's acknowledgement allows. The caller must hold no lock. */
+    /** After a follower's acknowledgement, commits and applies the entries that now have a majority. The caller must hold no lock. */
     public static void acknowledged(RaftServer.Division division, LeaderState leader, FollowerInfo follower) {
         if (leader.isFollowerBootstrapping(follower)
                 || !commitHere((RaftServerImpl) division, (LeaderStateImpl) leader, follower.getMatchIndex())) {
@@ -61,7 +61,7 @@ public final class LeaderSeam {
         }
     }
 
-    /** Commits and applies what this member's own sync allows, if it leads. The caller must hold no lock. */
+    /** After a leader's own sync, commits and applies the entries that now have a majority. The caller must hold no lock. */
     public static void synced(RaftServer.Division division) {
         RaftServerImpl server = (RaftServerImpl) division;
         server.getRole().getLeaderState().ifPresent(leader -> {

@@ -119,7 +119,7 @@ public final class MemberSeam {
         leader.notifySenders();
     }
 
-    /** Has a leader send entries to all learners of a committed configuration. */
+    /** Makes a leader send entries to all learners of a committed configuration. */
     public static void sendToLearners(RaftServer.Division division) {
         RaftServerImpl server = (RaftServerImpl) division;
         synchronized (server) {
@@ -218,16 +218,16 @@ public final class MemberSeam {
                     sent.getFirst().getIndex(),
                     Math.max(log.getStartIndex(), server.getState().getSnapshotIndex() + 1));
             long end = Math.min(Math.max(latest, sent.getLast().getIndex()) + 1, log.getNextIndex());
-            List<RaftConfiguration> found = new ArrayList<>();
+            List<RaftConfiguration> inLog = new ArrayList<>();
             for (LogEntryHeader header : from < end ? log.getEntries(from, end) : new LogEntryHeader[0]) {
                 if (header.getLogEntryBodyCase() == LogEntryProto.LogEntryBodyCase.CONFIGURATIONENTRY) {
-                    found.add(LogProtoUtils.toRaftConfiguration(log.get(header.getIndex())));
+                    inLog.add(LogProtoUtils.toRaftConfiguration(log.get(header.getIndex())));
                 }
             }
             // Threads without the lock would see an older configuration in between.
-            if (found.isEmpty() || !asEntry(found.getLast()).equals(asEntry(server.getRaftConf()))) {
+            if (inLog.isEmpty() || !asEntry(inLog.getLast()).equals(asEntry(server.getRaftConf()))) {
                 server.getState().truncate(from);
-                found.forEach(server.getState()::setRaftConf);
+                inLog.forEach(server.getState()::setRaftConf);
             }
         }
     }

@@ -643,8 +643,8 @@ public class WalRaftLogTest {
     @Test
     void entriesThatAreBeingDroppedCannotWinTheVoteBack(@TempDir Path group) throws Exception {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
-        AcknowledgedEntries acknowledged = log.promisedEntries();
-        acknowledged.keptBy(new LostEntryDetector(group));
+        AcknowledgedEntries acknowledged = log.acknowledgedEntries();
+        acknowledged.setDetector(new LostEntryDetector(group));
         acknowledged.withoutVote(
                 () -> assertThat(acknowledged.holds(TermIndex.valueOf(TERM, 9))).isFalse());
         assertThat(acknowledged.holds(TermIndex.valueOf(TERM, 9))).isTrue();
@@ -845,21 +845,22 @@ public class WalRaftLogTest {
         log.append(entries(TERM, 0, 10)).getFirst().get(10, TimeUnit.SECONDS);
         log.updateCommitIndex(5, TERM, false);
         TermIndex acknowledged = TermIndex.valueOf(TERM, 5);
-        assertThat(log.promisedEntries().committed()).isEqualTo(acknowledged);
-        assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM, 9))).isTrue();
+        assertThat(log.acknowledgedEntries().committed()).isEqualTo(acknowledged);
+        assertThat(log.acknowledgedEntries().holds(TermIndex.valueOf(TERM, 9))).isTrue();
 
         log.append(entries(TERM + 1, 6, 8)).getFirst().get(10, TimeUnit.SECONDS);
-        assertThat(log.promisedEntries().holds(acknowledged)).isTrue();
-        assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM, 7))).isFalse();
-        assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM, 9))).isFalse();
+        assertThat(log.acknowledgedEntries().holds(acknowledged)).isTrue();
+        assertThat(log.acknowledgedEntries().holds(TermIndex.valueOf(TERM, 7))).isFalse();
+        assertThat(log.acknowledgedEntries().holds(TermIndex.valueOf(TERM, 9))).isFalse();
         reopen();
-        assertThat(log.promisedEntries().holds(acknowledged)).isTrue();
+        assertThat(log.acknowledgedEntries().holds(acknowledged)).isTrue();
 
         snapshots.latest = TermIndex.valueOf(TERM + 1, 20);
         log.onSnapshotInstalled(20).get(10, TimeUnit.SECONDS);
-        assertThat(log.promisedEntries().holds(acknowledged)).isTrue();
-        assertThat(log.promisedEntries().holds(TermIndex.valueOf(TERM + 1, 21))).isFalse();
-        assertThat(log.promisedEntries().committed()).isEqualTo(TermIndex.valueOf(TERM + 1, 20));
+        assertThat(log.acknowledgedEntries().holds(acknowledged)).isTrue();
+        assertThat(log.acknowledgedEntries().holds(TermIndex.valueOf(TERM + 1, 21)))
+                .isFalse();
+        assertThat(log.acknowledgedEntries().committed()).isEqualTo(TermIndex.valueOf(TERM + 1, 20));
     }
 
     // ---- fixture

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * In which order the system is told to make a small file durable. A power cut that comes too early is seldom seen: the journals of
- * file systems make most renames durable soon, told or not.
+ * Checks the order of the system calls that make a small file durable. Tests with power cuts would rarely notice a mistake: the journals of
+ * file systems make most renames durable soon, even without a sync.
  */
 @Tag("full")
 class DurableFilesTest {

@@ -40,7 +40,7 @@ class VoteStoreTest {
     record Row(
             String name,
             Vote meta,
-            @Nullable VoteFile twin,
+            @Nullable VoteFile copy,
             boolean logIsEmpty,
             @Nullable Vote vote,
             @Nullable Reason refusal) {
@@ -51,46 +51,46 @@ class VoteStoreTest {
     }
 
     static Stream<Row> rows() {
-        VoteFile twin = new VoteFile(GROUP, "n1", NOW, OLD);
+        VoteFile copy = new VoteFile(GROUP, "n1", NOW, OLD);
         VoteFile first = new VoteFile(GROUP, "n1", NOW, Vote.NONE);
         return Stream.of(
-                new Row("both copies agree", NOW, twin, false, NOW, null),
-                new Row("crash between the two copies: the new vote counts", OLD, twin, false, NOW, null),
+                new Row("both copies agree", NOW, copy, false, NOW, null),
+                new Row("crash between the two copies: the new vote counts", OLD, copy, false, NOW, null),
                 new Row("crash between the copies of the first vote", Vote.NONE, first, true, NOW, null),
-                new Row("raft-meta emptied beside a log", Vote.NONE, twin, false, null, Reason.VOTE_LOST),
-                new Row("raft-meta emptied before the first entry", Vote.NONE, twin, true, null, Reason.VOTE_LOST),
+                new Row("raft-meta emptied beside a log", Vote.NONE, copy, false, null, Reason.VOTE_LOST),
+                new Row("raft-meta emptied before the first entry", Vote.NONE, copy, true, null, Reason.VOTE_LOST),
                 new Row("raft-meta emptied to what was before", Vote.NONE, first, false, null, Reason.VOTE_LOST),
-                new Row("another vote in the same term", OTHER, twin, false, null, Reason.VOTE_MISMATCH),
-                new Row("a flipped bit in the term", new Vote(3, "n2"), twin, false, null, Reason.VOTE_MISMATCH),
-                new Row("raft-meta ahead of the twin", new Vote(8, ""), twin, false, null, Reason.VOTE_MISMATCH),
+                new Row("another vote in the same term", OTHER, copy, false, null, Reason.VOTE_MISMATCH),
+                new Row("a flipped bit in the term", new Vote(3, "n2"), copy, false, null, Reason.VOTE_MISMATCH),
+                new Row("raft-meta ahead of the copy", new Vote(8, ""), copy, false, null, Reason.VOTE_MISMATCH),
                 new Row(
-                        "twin of another group",
+                        "copy of another group",
                         NOW,
                         new VoteFile(new UUID(9, 9), "n1", NOW, OLD),
                         false,
                         null,
                         Reason.FOREIGN_DIRECTORY),
                 new Row(
-                        "twin of another member",
+                        "copy of another member",
                         NOW,
                         new VoteFile(GROUP, "n2", NOW, OLD),
                         false,
                         null,
                         Reason.FOREIGN_DIRECTORY),
                 new Row("a new member", Vote.NONE, null, true, Vote.NONE, null),
-                new Row("twin missing beside a log", Vote.NONE, null, false, null, Reason.VOTE_LOST),
-                new Row("twin missing beside a vote", NOW, null, true, null, Reason.VOTE_TWIN_MISSING),
-                new Row("twin missing beside a vote and a log", NOW, null, false, null, Reason.VOTE_TWIN_MISSING));
+                new Row("copy missing beside a log", Vote.NONE, null, false, null, Reason.VOTE_LOST),
+                new Row("copy missing beside a vote", NOW, null, true, null, Reason.VOTE_COPY_MISSING),
+                new Row("copy missing beside a vote and a log", NOW, null, false, null, Reason.VOTE_COPY_MISSING));
     }
 
     @ParameterizedTest
     @MethodSource("rows")
     void everyRowOfTheTable(Row row) throws IOException {
         if (row.refusal() == null) {
-            assertThat(VoteStore.decide(directory, GROUP, "n1", row.meta(), row.twin(), row.logIsEmpty()))
+            assertThat(VoteStore.decide(directory, GROUP, "n1", row.meta(), row.copy(), row.logIsEmpty()))
                     .isEqualTo(row.vote());
         } else {
-            assertThatThrownBy(() -> VoteStore.decide(directory, GROUP, "n1", row.meta(), row.twin(), row.logIsEmpty()))
+            assertThatThrownBy(() -> VoteStore.decide(directory, GROUP, "n1", row.meta(), row.copy(), row.logIsEmpty()))
                     .isInstanceOfSatisfying(
                             StartRefusedException.class,
                             e -> assertThat(e.reason()).isEqualTo(row.refusal()));
@@ -141,7 +141,7 @@ class VoteStoreTest {
     }
 
     @Test
-    void everyFlippedBitOfTheTwinIsRefused() throws IOException {
+    void everyFlippedBitOfTheCopyIsRefused() throws IOException {
         open(true).persist(metadata(NOW));
         Path file = directory.resolve(VoteStore.FILE_NAME);
         byte[] good = Files.readAllBytes(file);
@@ -152,12 +152,12 @@ class VoteStoreTest {
             assertThatThrownBy(() -> open(false))
                     .isInstanceOfSatisfying(
                             StartRefusedException.class,
-                            e -> assertThat(e.reason()).isEqualTo(Reason.VOTE_TWIN_CORRUPT));
+                            e -> assertThat(e.reason()).isEqualTo(Reason.VOTE_COPY_CORRUPT));
         }
     }
 
     @Test
-    void everyCutOfTheTwinIsRefused() throws IOException {
+    void everyCutOfTheCopyIsRefused() throws IOException {
         open(true).persist(metadata(NOW));
         Path file = directory.resolve(VoteStore.FILE_NAME);
         byte[] good = Files.readAllBytes(file);
@@ -168,7 +168,7 @@ class VoteStoreTest {
     }
 
     @Test
-    void theTwinRemembersWhatRatisFileHeld() throws IOException {
+    void theCopyRemembersWhatRatisFileHeld() throws IOException {
         VoteStore store = open(true);
         store.persist(metadata(OLD));
         store.persist(metadata(NOW));

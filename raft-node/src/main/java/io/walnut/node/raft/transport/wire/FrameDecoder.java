@@ -49,7 +49,7 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     private final ByteBuffer fields = ByteBuffer.wrap(header);
     /** How many bytes of the header have arrived. */
     private int filled;
-    /** Has room for the next header, too, which saves a read. */
+    /** Has space for the next header, too, which saves a read. */
     private @Nullable ByteBuf body;
 
     private int length;
@@ -58,7 +58,7 @@ final class FrameDecoder extends SimpleChannelInboundHandler<ByteBuf> {
     /** Whether the socket reads straight into {@link #body}. With TLS it cannot. */
     private boolean direct;
 
-    /** Returns what the socket must take its buffers from. */
+    /** Returns the allocator from which the socket must take its buffers. */
     RecvByteBufAllocator buffers() {
         return new DefaultMaxMessagesRecvByteBufAllocator(READS_IN_A_ROW) {
             @Override

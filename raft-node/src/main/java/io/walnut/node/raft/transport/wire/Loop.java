@@ -24,7 +24,7 @@ public final class Loop implements Executor, AutoCloseable {
         events = new PortThreads(name, 1).group().next();
     }
 
-    /** Has a socket closed with this loop. */
+    /** Closes the socket when this loop is closed. */
     void own(Channel socket) {
         sockets.add(socket);
         var _ = socket.closeFuture().addListener(_ -> sockets.remove(socket));
@@ -61,7 +61,7 @@ public final class Loop implements Executor, AutoCloseable {
         }
     }
 
-    /** Closes the sockets. Does not wait long, because a disk may hold the thread. */
+    /** Closes the sockets. Does not wait long, because the thread may be blocked on the disk. */
     @Override
     public void close() {
         execute(() -> {

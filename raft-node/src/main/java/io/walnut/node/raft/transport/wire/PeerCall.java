@@ -10,7 +10,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
  *
  * @param from the id of the sender
  * @param connection a number that is the same for all requests of one connection
- * @param entries those of a request to append, which itself has none. They are valid until the first handler returns
+ * @param entries the entries of an append request, which travel beside the request. They are valid until the first handler returns
  */
 public record PeerCall(String from, Lane lane, long connection, MessageLite request, List<Entry> entries) {
     public PeerCall(String from, Lane lane, long connection, MessageLite request) {
@@ -28,7 +28,7 @@ public record PeerCall(String from, Lane lane, long connection, MessageLite requ
         CompletableFuture<? extends MessageLite> handle(PeerCall call);
     }
 
-    /** Stands in front of a handler, which it may call at once, never, or later and in any thread with a {@link #copy}. */
+    /** Runs before a handler. It may call the handler at once or not at all. To call it later or in another thread, it must pass a {@link #copy}. */
     @FunctionalInterface
     public interface Interceptor {
         CompletableFuture<? extends MessageLite> intercept(PeerCall call, Handler next);

@@ -42,7 +42,7 @@ public final class PeerLink {
     private static final Duration CHECK_EVERY = Duration.ofMillis(500);
 
     private final Loop loop;
-    private final ConnectionGate door;
+    private final ConnectionGate gate;
     private final Executor resolver;
     private final Greeting greeting;
     private final Supplier<InetSocketAddress> address;
@@ -50,7 +50,7 @@ public final class PeerLink {
     private @Nullable Connection connection;
     private long lastCallId;
 
-    private record Call(CompletableFuture<MessageLite> answer, long sentNanos, Duration patience) {}
+    private record Call(CompletableFuture<MessageLite> answer, long sentNanos, Duration timeout) {}
 
     /** The other member has received a request and refused it. */
     public static final class RefusedException extends IOException {
@@ -64,34 +64,34 @@ public final class PeerLink {
     /** @param address called in {@code resolver} for each connection, one call at a time; may block */
     public PeerLink(
             Loop loop,
-            ConnectionGate door,
+            ConnectionGate gate,
             Executor resolver,
             Lane lane,
             String from,
             String to,
             Supplier<InetSocketAddress> address) {
         this.loop = loop;
-        this.door = door;
+        this.gate = gate;
         this.resolver = resolver;
         this.greeting = new Greeting(lane, from, to);
         this.address = address;
     }
 
     /** Sends a request without entries. */
-    public <R extends MessageLite> CompletableFuture<R> call(MessageLite request, Class<R> type, Duration patience) {
-        return call(request, List.of(), type, patience);
+    public <R extends MessageLite> CompletableFuture<R> call(MessageLite request, Class<R> type, Duration timeout) {
+        return call(request, List.of(), type, timeout);
     }
 
     /**
      * Sends a request.
      *
      * @param entries of a request to append; copied unless the caller is the loop and the connection is open
-     * @param patience how long the answer may take; on {@link Lane#DATA}, counted from the answer before it
+     * @param timeout how long the answer may take; on {@link Lane#DATA}, counted from the answer before it
      * @return fails with a {@link ConnectException} if nothing listens at the address, or with another {@link IOException}
      */
     public <R extends MessageLite> CompletableFuture<R> call(
-            MessageLite request, List<Entry> entries, Class<R> type, Duration patience) {
-        Call call = new Call(new CompletableFuture<>(), System.nanoTime(), patience);
+            MessageLite request, List<Entry> entries, Class<R> type, Duration timeout) {
+        Call call = new Call(new CompletableFuture<>(), System.nanoTime(), timeout);
         if (loop.isCurrent()) {
             send(request, entries, call);
         } else {
@@ -134,7 +134,7 @@ public final class PeerLink {
         private boolean accepted;
         private boolean ended;
         private boolean checking;
-        private long heardNanos = System.nanoTime();
+        private long lastFrameNanos = System.nanoTime();
 
         void begin() {
             try {
@@ -153,7 +153,7 @@ public final class PeerLink {
             ChannelFuture connecting;
             try {
                 connecting = Sockets.connect(loop, resolved, socket -> {
-                    other = door.leave(socket, resolved);
+                    other = gate.leave(socket, resolved);
                     return this;
                 });
             } catch (RuntimeException | Error e) {
@@ -191,7 +191,7 @@ public final class PeerLink {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) throws ProtocolException {
-            heardNanos = System.nanoTime();
+            lastFrameNanos = System.nanoTime();
             String text = frame.body() instanceof StringValue value ? value.getValue() : null;
             if (!accepted) {
                 if (!Greeting.ACCEPTED.equals(text)) {
@@ -225,12 +225,12 @@ public final class PeerLink {
             long now = System.nanoTime();
             for (long id : List.copyOf(calls.keySet())) {
                 Call oldest = calls.get(id);
-                if (oldest == null || now - oldest.sentNanos < oldest.patience.toNanos()) {
+                if (oldest == null || now - oldest.sentNanos < oldest.timeout.toNanos()) {
                     break;
                 }
                 var late = new SocketTimeoutException(
-                        "node " + greeting.to() + " did not answer within " + oldest.patience.toMillis() + " ms");
-                if (channel != null && now - heardNanos >= oldest.patience.toNanos()) {
+                        "node " + greeting.to() + " did not answer within " + oldest.timeout.toMillis() + " ms");
+                if (channel != null && now - lastFrameNanos >= oldest.timeout.toNanos()) {
                     end(late);
                 } else if (accepted && greeting.lane() == Lane.DATA) {
                     break;

@@ -32,13 +32,13 @@ import org.jspecify.annotations.Nullable;
  * wait for the disk. Each member has a thread for its requests on {@link Lane#CONTROL}, so that this loop never waits.
  */
 public final class PeerPort implements AutoCloseable {
-    /** The limit for connections that have greeted. */
+    /** The limit for connections that have sent their greeting. */
     static final int MAX_CONNECTIONS = 80;
 
     private static final int UNSENT_BULK_BYTES = 96 << 20;
 
     private final String self;
-    private final ConnectionGate door;
+    private final ConnectionGate gate;
     private final Loop control;
     private final Loop data;
     private final Loop bulk = new Loop("peer-bulk");
@@ -50,7 +50,7 @@ public final class PeerPort implements AutoCloseable {
 
     // Owned by the control loop.
 
-    /** They outlive connections, because a disk that hangs would otherwise keep one thread for each. */
+    /** These outlive their connections. Otherwise a hanging disk would block one more thread after each reconnect. */
     private final Map<Greeting, ThreadPoolExecutor> threads = new HashMap<>();
 
     private long connections;
@@ -62,7 +62,7 @@ public final class PeerPort implements AutoCloseable {
      */
     public PeerPort(
             String self,
-            ConnectionGate door,
+            ConnectionGate gate,
             InetSocketAddress address,
             Loop control,
             Loop data,
@@ -70,7 +70,7 @@ public final class PeerPort implements AutoCloseable {
             Consumer<String> onDisconnected)
             throws IOException {
         this.self = self;
-        this.door = door;
+        this.gate = gate;
         this.control = control;
         this.data = data;
         this.handler = handler;
@@ -91,9 +91,9 @@ public final class PeerPort implements AutoCloseable {
         return (InetSocketAddress) listener.localAddress();
     }
 
-    /** Returns the door for this port and for the links to other members. */
-    public static ConnectionGate door(AccessControl guard) {
-        return new ConnectionGate(guard, "peer", "walnut-peer", 2 * MAX_CONNECTIONS);
+    /** Returns the gate for this port and for the links to other members. */
+    public static ConnectionGate newGate(AccessControl access) {
+        return new ConnectionGate(access, "peer", "walnut-peer", 2 * MAX_CONNECTIONS);
     }
 
     private Loop loopOf(Lane lane) {
@@ -134,7 +134,7 @@ public final class PeerPort implements AutoCloseable {
     private final class Connection extends SimpleChannelInboundHandler<Frame> {
         private final Channel channel;
         private final long number;
-        private final GatedConnection visitor;
+        private final GatedConnection gated;
         private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
         private @Nullable Greeting greeting;
         private @Nullable Executor thread;
@@ -143,13 +143,13 @@ public final class PeerPort implements AutoCloseable {
         Connection(Channel channel, long number) {
             this.channel = channel;
             this.number = number;
-            this.visitor = door.enter(channel);
+            this.gated = gate.enter(channel);
         }
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) throws ProtocolException {
             if (greeting == null) {
-                greeted(Greeting.accept(frame, self));
+                onGreeting(Greeting.accept(frame, self));
             } else if (!accepted) {
                 throw new ProtocolException("found a request before the greeting was answered");
             } else if (unanswered.size() >= PeerLink.MAX_CALLS || !channel.isWritable()) {
@@ -161,42 +161,42 @@ public final class PeerPort implements AutoCloseable {
             }
         }
 
-        private void greeted(Greeting said) throws ProtocolException {
-            visitor.admitMember(said.from());
-            Connection earlier = members.get(said);
+        private void onGreeting(Greeting received) throws ProtocolException {
+            gated.admitMember(received.from());
+            Connection earlier = members.get(received);
             if (earlier == null && members.size() >= MAX_CONNECTIONS) {
                 throw new ProtocolException(
                         "node " + self + " already has " + MAX_CONNECTIONS + " connections of other nodes");
             }
             if (earlier != null && !earlier.accepted) {
-                close(); // the disk holds the data loop, and connections must not pile up in front of it
+                close(); // the data loop is waiting for the disk, and connections must not pile up
                 return;
             }
 
-            greeting = said;
-            members.put(said, this);
-            var _ = channel.closeFuture().addListener(_ -> closed(said));
+            greeting = received;
+            members.put(received, this);
+            var _ = channel.closeFuture().addListener(_ -> closed(received));
             if (earlier != null) {
                 earlier.close();
             }
-            if (said.lane() == Lane.CONTROL) {
-                thread = threadOf(said);
-                welcome();
+            if (received.lane() == Lane.CONTROL) {
+                thread = threadOf(received);
+                acceptGreeting();
             } else {
-                if (said.lane() == Lane.BULK) {
+                if (received.lane() == Lane.BULK) {
                     channel.config().setWriteBufferHighWaterMark(UNSENT_BULK_BYTES);
                 }
-                Loop loop = loopOf(said.lane());
+                Loop loop = loopOf(received.lane());
                 var _ = channel.deregister().addListener(_ -> {
                     var _ = loop.events.register(channel).addListener(_ -> {
                         loop.own(channel);
-                        welcome();
+                        acceptGreeting();
                     });
                 });
             }
         }
 
-        private void welcome() {
+        private void acceptGreeting() {
             accepted = true;
             Frame.ofText(0, Greeting.ACCEPTED).sendTo(channel);
         }
@@ -248,16 +248,16 @@ public final class PeerPort implements AutoCloseable {
             }
         }
 
-        private void closed(Greeting said) {
-            if (members.remove(said, this)) {
-                onDisconnected.accept(said.from());
+        private void closed(Greeting received) {
+            if (members.remove(received, this)) {
+                onDisconnected.accept(received.from());
             }
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             if (cause instanceof ProtocolException || !(cause instanceof IOException)) {
-                warnings.warn("node=" + self + ": closed a connection from " + visitor.address() + " to the peer port: "
+                warnings.warn("node=" + self + ": closed a connection from " + gated.address() + " to the peer port: "
                         + cause.getMessage());
                 if (greeting == null) {
                     refusal(0, cause).sendTo(channel);

@@ -41,7 +41,7 @@ class PeerLinkTest {
     private static final Duration LIMIT = Duration.ofSeconds(30);
     private static final AppendEntriesRequestProto REQUEST = FrameTest.entries(new byte[10]);
 
-    private final ConnectionGate door = PeerPort.door(AccessControl.plaintext("n2"));
+    private final ConnectionGate gate = PeerPort.newGate(AccessControl.plaintext("n2"));
     private final Loop control = new Loop("control");
     private final Loop data = new Loop("data");
     private final Loop caller = new Loop("caller");
@@ -54,7 +54,7 @@ class PeerLinkTest {
     void open() throws IOException {
         port = new PeerPort(
                 "n2",
-                door,
+                gate,
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 control,
                 data,
@@ -68,7 +68,7 @@ class PeerLinkTest {
     }
 
     private PeerLink link(Lane lane) {
-        return new PeerLink(caller, door, Runnable::run, lane, "n1", "n2", () -> port.address());
+        return new PeerLink(caller, gate, Runnable::run, lane, "n1", "n2", () -> port.address());
     }
 
     private static CompletableFuture<MessageLite> call(PeerLink link) {
@@ -161,8 +161,8 @@ class PeerLinkTest {
 
     @Test
     void aRefusalCarriesItsReason() {
-        handler = _ -> CompletableFuture.failedFuture(new IOException("no room"));
-        assertThat(call(link(Lane.DATA))).failsWithin(LIMIT).withThrowableThat().withMessageContaining("no room");
+        handler = _ -> CompletableFuture.failedFuture(new IOException("no free space"));
+        assertThat(call(link(Lane.DATA))).failsWithin(LIMIT).withThrowableThat().withMessageContaining("no free space");
     }
 
     @Test
@@ -182,7 +182,7 @@ class PeerLinkTest {
     @Test
     void theFirstCallAfterManyFailuresReachesAMemberAtItsNewAddress() throws Exception {
         AtomicReference<InetSocketAddress> address = new AtomicReference<>();
-        PeerLink link = new PeerLink(caller, door, Runnable::run, Lane.CONTROL, "n1", "n2", address::get);
+        PeerLink link = new PeerLink(caller, gate, Runnable::run, Lane.CONTROL, "n1", "n2", address::get);
         try (Socket notListening = new Socket()) {
             notListening.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             address.set((InetSocketAddress) notListening.getLocalSocketAddress());
@@ -217,7 +217,7 @@ class PeerLinkTest {
 
     @Test
     void anotherNodeAtTheAddressRefuses() {
-        assertThat(call(new PeerLink(caller, door, Runnable::run, Lane.DATA, "n1", "n3", port::address)))
+        assertThat(call(new PeerLink(caller, gate, Runnable::run, Lane.DATA, "n1", "n3", port::address)))
                 .failsWithin(LIMIT)
                 .withThrowableThat()
                 .withMessageContaining("expected node n3 at the address of node n2");
