@@ -38,6 +38,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class VotingRuleTest {
+    private static final List<CandidateFacts> CANDIDATES = IntStream.range(0, 8)
+            .mapToObj(bits -> new CandidateFacts(bit(bits, 0), bit(bits, 1), bit(bits, 2)))
+            .toList();
+
     @ParameterizedTest
     @EnumSource
     void everyRowDecidesItsSituations(VotingRule row) {
@@ -193,17 +197,17 @@ class VotingRuleTest {
         List<VoterFacts> forfeited = allVoters().stream()
                 .filter(self -> self.forfeiture() != Forfeiture.NONE)
                 .toList();
-        assertThat(forfeited).hasSize(2 << 12);
-        for (VoterFacts self : forfeited) {
-            assertThat(askForVotes(self, false).effect()).isEqualTo(Effect.REFUSE);
-            assertThat(allCandidates())
-                    .allMatch(candidate -> answerCandidate(self, candidate).effect() == Effect.REFUSE);
-        }
+        assertThat(forfeited)
+                .hasSize(2 << 12)
+                .allMatch(self -> askForVotes(self, false).effect() == Effect.REFUSE)
+                .allMatch(self -> CANDIDATES.stream()
+                        .allMatch(candidate -> answerCandidate(self, candidate).effect() == Effect.REFUSE));
     }
 
     /** States the conditions a second time, as formulas in which the order of the rows plays no part. */
     @Test
     void theOrderOfTheRowsOpensNoGap() {
+        List<String> wrong = new ArrayList<>();
         for (VoterFacts self : allVoters()) {
             MembershipFacts place = self.membership();
             DamageFacts damage = self.damage();
@@ -218,18 +222,20 @@ class VotingRuleTest {
                     !votes ? Effect.ABSTAIN : logMayLead && place.voter() ? Effect.VOTE_AND_STAND : Effect.VOTE_ONLY;
 
             VotingRule row = eligibility(self);
-            assertThat(row.effect()).as("%s", self).isEqualTo(expected);
-            assertThat(row.reason().isEmpty()).as("%s", row).isEqualTo(votes);
-            for (CandidateFacts candidate : allCandidates()) {
+            if (row.effect() != expected || row.reason().isEmpty() != votes) {
+                wrong.add(self + ": " + row);
+            }
+            for (CandidateFacts candidate : CANDIDATES) {
                 boolean acceptable = votes
                         && !candidate.foreign()
                         && !(place.blank() && !candidate.bootstrapping() && !candidate.emptyLog())
                         && !(place.promotedGroup() && candidate.emptyLog());
-                assertThat(answerCandidate(self, candidate).effect())
-                        .as("%s, %s", self, candidate)
-                        .isEqualTo(acceptable ? Effect.CONTINUE : Effect.REFUSE);
+                if (answerCandidate(self, candidate).effect() != (acceptable ? Effect.CONTINUE : Effect.REFUSE)) {
+                    wrong.add(self + ", " + candidate);
+                }
             }
         }
+        assertThat(wrong).isEmpty();
     }
 
     @Test
@@ -261,12 +267,6 @@ class VotingRuleTest {
             }
         }
         return all;
-    }
-
-    private static List<CandidateFacts> allCandidates() {
-        return IntStream.range(0, 8)
-                .mapToObj(bits -> new CandidateFacts(bit(bits, 0), bit(bits, 1), bit(bits, 2)))
-                .toList();
     }
 
     private static boolean bit(int bits, int position) {
