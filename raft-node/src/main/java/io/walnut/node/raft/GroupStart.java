@@ -47,7 +47,6 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.ElectionPause;
-import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.impl.RaftLogSeam;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.jspecify.annotations.Nullable;
@@ -93,7 +92,6 @@ final class GroupStart {
     static RaftGroupNode start(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure)
             throws IOException {
         RaftLogSeam.check();
-        LeaderSeam.check();
         GroupDirectories.check(options);
         RaftMeta.prepare(options.groupDirectory(), options.groupId(), options.nodeId());
         return new GroupStart(options, state, onFailure).run();

@@ -31,7 +31,7 @@ public final class LeaderSeam {
     }
 
     /** Fails if this version of Ratis lacks the private method that this class needs. */
-    public static void check() {
+    static void check() {
         Objects.requireNonNull(UPDATE_COMMIT);
     }
 

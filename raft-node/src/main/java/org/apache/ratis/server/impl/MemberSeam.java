@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.LongFunction;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -44,6 +45,12 @@ public final class MemberSeam {
             throw new IllegalStateException(
                     "this version of Ratis has no LeaderStateImpl." + name + "(); Walnut needs Ratis 3.3.0", e);
         }
+    }
+
+    /** Fails if this version of Ratis lacks the private methods that this class needs. */
+    static void check() {
+        Objects.requireNonNull(ADD_SENDERS);
+        Objects.requireNonNull(STOP_SENDERS);
     }
 
     private static Object invoke(MethodHandle method, Object... arguments) {

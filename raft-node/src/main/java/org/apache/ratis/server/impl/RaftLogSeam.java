@@ -20,10 +20,9 @@ import org.apache.ratis.util.MemoizedSupplier;
  * Installs our log in a Ratis division. Ratis has no factory for logs.
  *
  * <p>{@code ServerState.log} is a memoized supplier, which Ratis first calls right after {@code StateMachine.initialize}.
- * {@link #install} is the last step of that method. It opens our log and stores it as the supplier's value. The {@link Applier} is installed likewise.
- * This uses three private
- * fields of Ratis. If another version does not have them, {@link #check} makes the start fail with a message that names them. See
- * ADR 2.
+ * {@link #install} is the last step of that method. It opens our log and stores it as the supplier's value.
+ * The {@link Applier} is installed in the same way. This uses three private fields of Ratis. If another version does not have them,
+ * {@link #check} makes the start fail with a message that names them. See ADR 2.
  */
 public final class RaftLogSeam {
     private RaftLogSeam() {}
@@ -81,14 +80,17 @@ public final class RaftLogSeam {
     }
 
     /**
-     * Checks that this version of Ratis has the private fields that this class needs.
+     * Checks that this version of Ratis has all private members that the seam needs.
      *
-     * @throws IllegalStateException if it has not
+     * @throws IllegalStateException if a member has another type
+     * @throws ExceptionInInitializerError if a member is missing; the cause names it
      */
     public static void check() {
         if (Handles.INSTANCE.value.varType() != Object.class) {
             throw new IllegalStateException("MemoizedBase.value is a " + Handles.INSTANCE.value.varType());
         }
+        LeaderSeam.check();
+        MemberSeam.check();
     }
 
     /**

@@ -1,7 +1,7 @@
 /**
- * Our changes to the internals of Ratis: installing our log in a division, confirming linearizable reads, keeping what a leader
- * knows about a follower, and pausing elections. They are in this package of Ratis because the classes that they need are
- * package-private.
+ * The seam: Walnut's classes that need package-private members of Ratis. They install our log and applier, commit and accept entries
+ * without Ratis's threads, change the members, and pause elections. They depend on nothing else in Walnut. The seam must not grow;
+ * see {@code docs/internals/ratis.md} and {@code RatisSeamTest}.
  */
 @NullMarked
 package org.apache.ratis.server.impl;
