@@ -54,7 +54,7 @@ import org.slf4j.LoggerFactory;
 public final class Node implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Node.class);
 
-    /** Additional room in an entry for what surrounds its batches. */
+    /** The bytes that an entry may have besides its batches. */
     private static final int ENTRY_OVERHEAD_BYTES = 4 * 1024;
 
     private static final Duration DRAIN = Duration.ofSeconds(2);
@@ -130,9 +130,9 @@ public final class Node implements AutoCloseable {
             // logs.
             Files.createDirectories(directory.raft(), OwnerOnly.directory(directory.raft()));
             NodeMetrics metrics = new NodeMetrics(opened(opened, NodeTracing.start(config)));
-            AccessControl guard = opened(opened, AccessControl.start(config, metrics, InstantSource.system()));
+            AccessControl access = opened(opened, AccessControl.start(config, metrics, InstantSource.system()));
             RaftOptions raft =
-                    options(config, directory.raft()).withGuard(guard).withWalObserver(metrics.walObserver());
+                    options(config, directory.raft()).withGuard(access).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
@@ -149,7 +149,7 @@ public final class Node implements AutoCloseable {
                     opened,
                     embedded
                             ? GrpcServer.startInProcess(config, service, metrics)
-                            : GrpcServer.start(config, service, metrics, guard, new AdminServices(group, config)));
+                            : GrpcServer.start(config, service, metrics, access, new AdminServices(group, config)));
             Node node = new Node(config, group, leader, grpc, opened);
             if (embedded) {
                 return node;
@@ -162,7 +162,7 @@ public final class Node implements AutoCloseable {
                     new HttpPort(
                             new InetSocketAddress(
                                     config.bindHost(), config.ports().http()),
-                            guard,
+                            access,
                             node::health,
                             metrics,
                             Map.of(

@@ -79,7 +79,7 @@ class ClusterHeapTest {
             cluster.start(3);
             assertThatThrownBy(() -> IntStream.range(0, 1_000).forEach(i -> addCursors(walnut, "log-" + i)))
                     .isInstanceOf(WalnutException.HeapFull.class)
-                    .hasMessageContaining("the heap of node n3 has no room for more cursors");
+                    .hasMessageContaining("the heap of node n3 has no space for more cursors");
             Alarms alarms = new Alarms(walnut.admin());
             Members.await("the alarm", () -> membersWith(alarms, "heap").equals(List.of("n3")));
 

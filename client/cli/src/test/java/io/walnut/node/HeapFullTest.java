@@ -168,7 +168,7 @@ class HeapFullTest {
                     }
                 })
                 .isInstanceOf(WalnutException.HeapFull.class)
-                .hasMessageContaining("no room for more " + kind.toString().replace('-', ' '));
+                .hasMessageContaining("no space for more " + kind.toString().replace('-', ' '));
     }
 
     private static String longName(int number) {

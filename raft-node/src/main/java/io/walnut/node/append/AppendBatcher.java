@@ -316,7 +316,7 @@ public final class AppendBatcher<R> implements AutoCloseable {
                     answers.add(() -> refuse(
                             pending,
                             Reason.OVERLOADED,
-                            "too many appends at once; there was no room for this one before its deadline"));
+                            "too many appends at once; there was no capacity for this one before its deadline"));
                 }
             }
             for (Iterator<PendingAppend<R>> each = gathered.iterator(); each.hasNext(); ) {

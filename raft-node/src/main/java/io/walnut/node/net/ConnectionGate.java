@@ -50,7 +50,7 @@ public final class ConnectionGate implements AutoCloseable {
         this.handshakes = HandshakeQueue.forPort(port);
         this.admitted = new FairEvictionSet<>(limit);
         this.tls = access.usesTls() ? new TlsContexts(access, protocol) : null;
-        access.afterEachLook(() -> open.forEach(GatedConnection::recheckCredentials));
+        access.afterEachPoll(() -> open.forEach(GatedConnection::recheckCredentials));
     }
 
     /** Registers an accepted connection, and puts the gate's handlers first in its pipeline. Call it in the channel's thread. */

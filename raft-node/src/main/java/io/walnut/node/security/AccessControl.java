@@ -31,21 +31,21 @@ import org.slf4j.event.Level;
 /** Decides who a caller is, and keeps the certificates and the access file up to date. Without TLS, everybody may do everything. Thread-safe. */
 public final class AccessControl implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
-    private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
     private static final String BEARER = "Bearer ";
 
     final InstantSource clock;
     private final String nodeId;
     private volatile Supplier<List<String>> members;
-    private volatile Predicate<String> newcomers = _ -> false;
+    private volatile Predicate<String> joining = _ -> false;
     private final @Nullable Reloading<Certificates> certificates;
     private final @Nullable Reloading<AccessRules> rules;
     private final AccessCopies copies;
     private final AuditLog audit;
     private final Counter refusals;
-    private final List<Runnable> afterLook = new CopyOnWriteArrayList<>();
+    private final List<Runnable> pollListeners = new CopyOnWriteArrayList<>();
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
-            Thread.ofPlatform().daemon().name("guard").factory());
+            Thread.ofPlatform().daemon().name("access-control").factory());
     /** Apart from the timer, so that a slow issuer does not hold up a revocation. */
     private final ExecutorService keyFetches = Executors.newThreadPerTaskExecutor(
             Thread.ofVirtual().name("jwt-keys").factory());
@@ -72,7 +72,7 @@ public final class AccessControl implements AutoCloseable {
         this.copies = new AccessCopies(nodeId, this::rules);
     }
 
-    /** Returns a guard without TLS and audit log, which need not be closed. */
+    /** Returns an instance without TLS and audit log, which need not be closed. */
     public static AccessControl plaintext(String nodeId) {
         return new AccessControl(nodeId, List.of(), null, null, AuditLog.NONE, new Counter(), InstantSource.system());
     }
@@ -90,11 +90,11 @@ public final class AccessControl implements AutoCloseable {
                 : new Reloading<>(
                         (watch, previous) ->
                                 AccessFile.read(security.accessFile().orElseThrow(), watch, previous),
-                        AccessRules::flaw);
+                        AccessRules::warning);
         AuditLog audit = security.auditFile().isEmpty()
                 ? AuditLog.NONE
                 : AuditLog.start(security.auditFile().get(), id, metrics.auditDropped);
-        AccessControl guard = new AccessControl(
+        AccessControl access = new AccessControl(
                 id,
                 config.peers().stream().map(PeerConfig::id).toList(),
                 certificates,
@@ -106,12 +106,12 @@ public final class AccessControl implements AutoCloseable {
                 "walnut_tls_expiry_timestamp_seconds",
                 () -> certificates == null ? 0 : certificates.get().validUntil().getEpochSecond());
         metrics.gauge(
-                "walnut_reload_failed", () -> guard.failedReloads().findAny().isPresent() ? 1 : 0);
+                "walnut_reload_failed", () -> access.failedReloads().findAny().isPresent() ? 1 : 0);
         metrics.gauge(
-                "walnut_access_file_differs", () -> guard.copies.difference().isPresent() ? 1 : 0);
+                "walnut_access_file_differs", () -> access.copies.difference().isPresent() ? 1 : 0);
         if (certificates != null) {
-            new PeriodicTask("check certificates and rights", guard::look)
-                    .schedule(guard.timer, Duration.ZERO, LOOK_EVERY);
+            new PeriodicTask("check certificates and permissions", access::poll)
+                    .schedule(access.timer, Duration.ZERO, POLL_INTERVAL);
         }
         if (certificates != null && rules == null) {
             LOG.info("node={}: access.file is not set, so every client of the CA may do everything here", id);
@@ -122,11 +122,11 @@ public final class AccessControl implements AutoCloseable {
                     id,
                     config.bindHost());
         }
-        return guard;
+        return access;
     }
 
-    /** Reloads what has changed, and has the open connections checked. */
-    synchronized void look() {
+    /** Reloads what has changed, and then checks the open connections. */
+    synchronized void poll() {
         try {
             reload(Objects.requireNonNull(certificates), "certificates");
             if (rules != null) {
@@ -136,12 +136,12 @@ public final class AccessControl implements AutoCloseable {
             if (remoteKeys != null) {
                 remoteKeys.refreshIfDue(clock, keyFetches, audit);
             }
-            afterLook.forEach(Runnable::run);
+            pollListeners.forEach(Runnable::run);
             logExpiries();
         } catch (RejectedExecutionException e) {
-            LOG.debug("node={}: closed during a check of certificates and rights", nodeId, e);
+            LOG.debug("node={}: closed during a check of certificates and permissions", nodeId, e);
         } catch (RuntimeException e) { // it would end the timer's task
-            LOG.error("node={}: cannot check certificates and rights", nodeId, e);
+            LOG.error("node={}: cannot check certificates and permissions", nodeId, e);
         }
     }
 
@@ -254,9 +254,9 @@ public final class AccessControl implements AutoCloseable {
         return clock.instant();
     }
 
-    /** Runs a task after each look at the files. */
-    public void afterEachLook(Runnable task) {
-        afterLook.add(task);
+    /** Runs a task each time the files have been polled. */
+    public void afterEachPoll(Runnable task) {
+        pollListeners.add(task);
     }
 
     public boolean usesTls() {
@@ -338,7 +338,7 @@ public final class AccessControl implements AutoCloseable {
      */
     public void admit(Supplier<List<String>> current, Predicate<String> mayHaveJoined) {
         members = current;
-        newcomers = mayHaveJoined;
+        joining = mayHaveJoined;
     }
 
     /** Throws unless the owner of a certificate is the member with this id. */
@@ -346,7 +346,7 @@ public final class AccessControl implements AutoCloseable {
         if (usesTls()) {
             Certificates.requireNode(certified, id);
             rules().requireNotRevoked(new Principal(Principal.Role.PEER, id));
-            if (!members.get().contains(id) && !newcomers.test(id)) {
+            if (!members.get().contains(id) && !joining.test(id)) {
                 throw notAMember(id);
             }
         }

@@ -163,29 +163,29 @@ public final class AccessFile {
     }
 
     private void grant(Entry entry) throws ConfigException {
-        Set<Permission> rights = EnumSet.noneOf(Permission.class);
+        Set<Permission> permissions = EnumSet.noneOf(Permission.class);
         Set<Permission> grantable = EnumSet.complementOf(EnumSet.of(Permission.ADMIN));
-        for (Found verb : entry.all("verbs")) {
-            rights.add(grantable.stream()
-                    .filter(right -> right.name().equalsIgnoreCase(verb.text()))
+        for (Found granted : entry.all("verbs")) {
+            permissions.add(grantable.stream()
+                    .filter(permission -> permission.name().equalsIgnoreCase(granted.text()))
                     .findFirst()
-                    .orElseThrow(() -> found(verb, "one of " + grantable)));
+                    .orElseThrow(() -> found(granted, "one of " + grantable)));
         }
         List<AccessRules.Grant> given = new ArrayList<>();
-        if (rights.stream().anyMatch(Permission::isOnLogs)) {
-            rights.addAll(List.of(Permission.DESCRIBE, Permission.STATUS));
+        if (permissions.stream().anyMatch(Permission::isOnLogs)) {
+            permissions.addAll(List.of(Permission.DESCRIBE, Permission.STATUS));
             for (Found logs : entry.all("logs")) {
-                given.add(new AccessRules.Grant(scope(logs), rights));
+                given.add(new AccessRules.Grant(scope(logs), permissions));
             }
         } else {
-            given.add(new AccessRules.Grant(Scope.ALL, rights));
+            given.add(new AccessRules.Grant(Scope.ALL, permissions));
         }
         for (Found who : entry.all("who")) {
             Principal client = who.text().equals("anyone")
                     ? Principal.ANYONE
                     : principal(
                             who,
-                            "client:NAME or anyone; admins have all rights, and peers get none",
+                            "client:NAME or anyone; admins have all permissions, and peers get none",
                             Principal.Role.CLIENT);
             grants.computeIfAbsent(client, _ -> new ArrayList<>()).addAll(given);
         }

@@ -37,7 +37,7 @@ public final class AccessRefusedException extends Exception {
         return temporary;
     }
 
-    /** Returns the caller, if it is known and only lacks a right. */
+    /** Returns the caller, if it is known and only lacks a permission. */
     public Optional<Principal> who() {
         return Optional.ofNullable(who);
     }

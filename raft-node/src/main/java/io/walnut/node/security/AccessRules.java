@@ -28,25 +28,25 @@ record AccessRules(
         Set<BigInteger> revokedSerials) {
     static final AccessRules EMPTY = new AccessRules(Map.of(), Map.of(), null, Set.of(), Set.of());
 
-    /** @param rights including those that come with others */
-    record Grant(Scope logs, Set<Permission> rights) {}
+    /** @param permissions including those that come with others */
+    record Grant(Scope logs, Set<Permission> permissions) {}
 
     /** The owner of a token, and until when. */
     record Bearer(Principal who, long untilMs) {}
 
-    boolean allows(Principal who, Permission right, String log) {
+    boolean allows(Principal who, Permission permission, String log) {
         for (Grant grant : grants.getOrDefault(who, List.of())) {
-            if (grant.rights.contains(right) && (!right.isOnLogs() || grant.logs.contains(log))) {
+            if (grant.permissions.contains(permission) && (!permission.isOnLogs() || grant.logs.contains(log))) {
                 return true;
             }
         }
-        return !who.equals(Principal.ANYONE) && allows(Principal.ANYONE, right, log);
+        return !who.equals(Principal.ANYONE) && allows(Principal.ANYONE, permission, log);
     }
 
     Stream<Scope> visibleTo(Principal who) {
         return Stream.of(who, Principal.ANYONE)
                 .flatMap(each -> grants.getOrDefault(each, List.of()).stream())
-                .filter(grant -> grant.rights.contains(Permission.DESCRIBE))
+                .filter(grant -> grant.permissions.contains(Permission.DESCRIBE))
                 .map(Grant::logs);
     }
 
@@ -85,15 +85,15 @@ record AccessRules(
         return jwts == null ? this : jwts.verifier();
     }
 
-    String flaw() {
-        return jwts == null ? "" : jwts.flaw;
+    String warning() {
+        return jwts == null ? "" : jwts.warning;
     }
 
     /** Returns the rules in words. Nodes compare a hash of these, so other words would look like other rules during an upgrade. */
     NavigableSet<String> lines() {
         NavigableSet<String> lines = new TreeSet<>();
         grants.forEach((who, given) -> given.forEach(grant -> lines.add(who + " has "
-                + grant.rights.stream().map(Permission::toString).sorted().toList() + " on " + grant.logs.name()
+                + grant.permissions.stream().map(Permission::toString).sorted().toList() + " on " + grant.logs.name()
                 + (grant.logs.isPrefix() ? "*" : ""))));
         tokens.forEach((hash, who) -> lines.add(who + " has a token with the SHA-256 " + hash));
         revoked.forEach(who -> lines.add(who + " is revoked"));

@@ -4,23 +4,23 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The identity behind one call. Its rights are looked up each time, so that a change of the access file reaches open streams. Thread-safe. */
+/** The identity behind one call. Its permissions are looked up each time, so that a change of the access file reaches open streams. Thread-safe. */
 public final class Caller {
-    private final AccessControl guard;
+    private final AccessControl access;
     private final Principal who;
     private final @Nullable String token;
     private final long untilMs;
     /** The version of the rules that last accepted the token. */
     private volatile Object checkedWith;
 
-    Caller(AccessControl guard, Principal certified, @Nullable String token) throws AccessRefusedException {
-        this.guard = guard;
+    Caller(AccessControl access, Principal certified, @Nullable String token) throws AccessRefusedException {
+        this.access = access;
         this.token = token;
-        AccessRules rules = guard.rules();
+        AccessRules rules = access.rules();
         this.checkedWith = rules.version();
         AccessRules.Bearer bearer = token == null
                 ? new AccessRules.Bearer(certified, Long.MAX_VALUE)
-                : rules.bearerOf(token, guard.clock.instant());
+                : rules.bearerOf(token, access.clock.instant());
         this.who = bearer.who();
         this.untilMs = bearer.untilMs();
     }
@@ -36,7 +36,7 @@ public final class Caller {
 
     /** Returns the audit log that records the changes of this caller. */
     public AuditLog auditLog() {
-        return guard.audit();
+        return access.audit();
     }
 
     public Principal who() {
@@ -46,13 +46,13 @@ public final class Caller {
     /** Whether the call's token has expired or was withdrawn since it began. With certificates, the connection is closed instead. */
     @SuppressWarnings("ReferenceEquality") // each reload makes a new object
     public boolean hasLapsed() {
-        AccessRules rules = guard.rules();
+        AccessRules rules = access.rules();
         Object version = rules.version();
-        if (token == null || (version == checkedWith && guard.clock.millis() <= untilMs)) {
+        if (token == null || (version == checkedWith && access.clock.millis() <= untilMs)) {
             return false;
         }
         try {
-            if (!rules.bearerOf(token, guard.clock.instant()).who().equals(who)) {
+            if (!rules.bearerOf(token, access.clock.instant()).who().equals(who)) {
                 return true;
             }
             checkedWith = version;
@@ -62,19 +62,19 @@ public final class Caller {
         }
     }
 
-    /** The log is ignored for rights that are not about one. */
-    public boolean may(Permission right, String log) {
-        if (right == Permission.ADMIN) {
-            return guard.allowsEverything(who) && (who.role() == Principal.Role.ADMIN || who.equals(Principal.ANYONE));
+    /** The log is ignored for permissions that are not about one. */
+    public boolean may(Permission permission, String log) {
+        if (permission == Permission.ADMIN) {
+            return access.allowsEverything(who) && (who.role() == Principal.Role.ADMIN || who.equals(Principal.ANYONE));
         }
-        return guard.allowsEverything(who)
-                || (who.role() == Principal.Role.PEER && right == Permission.STATUS)
-                || guard.rules().allows(who, right, log);
+        return access.allowsEverything(who)
+                || (who.role() == Principal.Role.PEER && permission == Permission.STATUS)
+                || access.rules().allows(who, permission, log);
     }
 
-    public void require(Permission right, String log) throws AccessRefusedException {
-        if (!may(right, log)) {
-            throw lacks(right, log);
+    public void require(Permission permission, String log) throws AccessRefusedException {
+        if (!may(permission, log)) {
+            throw lacks(permission, log);
         }
     }
 
@@ -84,12 +84,12 @@ public final class Caller {
         }
     }
 
-    private AccessRefusedException lacks(Permission right, String log) {
+    private AccessRefusedException lacks(Permission permission, String log) {
         if (who.equals(Principal.ANYONE)) {
             return new AccessRefusedException(
                     "found neither a client certificate nor an access token, expected one of them");
         }
-        if (right == Permission.ADMIN) {
+        if (permission == Permission.ADMIN) {
             return new AccessRefusedException(
                     who, who + " lacks the role admin; use the certificate or token of an admin");
         }
@@ -99,21 +99,21 @@ public final class Caller {
         return new AccessRefusedException(
                 who,
                 who
-                        + switch (right) {
-                            case STATUS -> " has no right on any log";
-                            case DESCRIBE -> " has no right";
-                            default -> " lacks the right '" + right + "'";
+                        + switch (permission) {
+                            case STATUS -> " has no permission on any log";
+                            case DESCRIBE -> " has no permission";
+                            default -> " lacks the permission '" + permission + "'";
                         }
-                        + (right.isOnLogs() ? " on log " + AccessRefusedException.quoted(log) : "")
-                        + "; an operator grants rights in the access file");
+                        + (permission.isOnLogs() ? " on log " + AccessRefusedException.quoted(log) : "")
+                        + "; an operator grants permissions in the access file");
     }
 
     /** Returns the logs below a prefix that this caller may see, in the order of their names. */
     public List<Scope> visible(String prefix) {
         return Scope.below(
                 prefix,
-                guard.allowsEverything(who)
+                access.allowsEverything(who)
                         ? Stream.of(Scope.ALL)
-                        : guard.rules().visibleTo(who));
+                        : access.rules().visibleTo(who));
     }
 }

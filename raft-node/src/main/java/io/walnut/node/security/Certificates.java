@@ -222,7 +222,7 @@ public final class Certificates {
         return Principal.parse(name)
                 .or(() -> Principal.of(Principal.Role.CLIENT, name))
                 .orElseThrow(() -> new AccessRefusedException(
-                        named(leaf) + " names nobody; expected one common name, such as client:orders, of "
+                        named(leaf) + " names no principal; expected one common name, such as client:orders, of "
                                 + Principal.EXPECTED_NAME));
     }
 

@@ -44,7 +44,7 @@ final class Jwts {
     private static final Set<String> TYPES = Set.of("jwt", "at+jwt");
 
     /** Why the keys are not those that the access file names; empty if they are. */
-    final String flaw;
+    final String warning;
     /** Null if the keys are from a file. */
     final @Nullable RemoteKeySet remote;
 
@@ -54,13 +54,18 @@ final class Jwts {
     private volatile Verifier verifier;
 
     private Jwts(
-            String location, JWKSet keys, @Nullable RemoteKeySet remote, String issuer, String audience, String flaw) {
+            String location,
+            JWKSet keys,
+            @Nullable RemoteKeySet remote,
+            String issuer,
+            String audience,
+            String warning) {
         this.location = location;
         this.verifier = new Verifier(keys);
         this.remote = remote;
         this.issuer = issuer;
         this.audience = audience;
-        this.flaw = flaw;
+        this.warning = warning;
     }
 
     /** @param previous the rules in force, if any. A wrong key set must not hold up a revocation, so their keys then stay */
@@ -98,11 +103,11 @@ final class Jwts {
         if (previous == null) {
             throw problem;
         }
-        String flaw = "its rules apply, but no new keys for JWTs: " + problem.getMessage();
+        String warning = "its rules apply, but no new keys for JWTs: " + problem.getMessage();
         Jwts old = previous.jwts();
         return old != null && old.location.equals(location)
-                ? new Jwts(location, old.verifier().keys, old.remote, issuer, audience, flaw)
-                : new Jwts(location, new JWKSet(), null, issuer, audience, flaw);
+                ? new Jwts(location, old.verifier().keys, old.remote, issuer, audience, warning)
+                : new Jwts(location, new JWKSet(), null, issuer, audience, warning);
     }
 
     /** @param origin names the text in messages */

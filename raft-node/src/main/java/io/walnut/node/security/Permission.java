@@ -16,9 +16,9 @@ public enum Permission {
     METRICS,
     /** Operate the cluster. Comes with the role admin, and cannot be granted. */
     ADMIN,
-    /** See that a log exists, with its offsets, settings and cursors. Comes with every other right on that log. */
+    /** See that a log exists, with its offsets, settings and cursors. Comes with every other permission on that log. */
     DESCRIBE,
-    /** See the members and the leader. Comes with every right on any log. */
+    /** See the members and the leader. Comes with every permission on any log. */
     STATUS;
 
     boolean isOnLogs() {

@@ -7,13 +7,13 @@ import java.util.regex.Pattern;
 
 /** Who a caller is, written as {@code role:name}. */
 public record Principal(Role role, String name) {
-    /** A caller without credentials. Its rights are those of everybody. */
+    /** A caller without credentials. Its permissions are those of everybody. */
     public static final Principal ANYONE = new Principal(Role.CLIENT, "");
 
     static final String EXPECTED_NAME = "1 to 128 letters, digits and characters from *._@/:|+=-";
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9*._@/:|+=-]{1,128}");
 
-    /** Clients have the rights that the access file gives them, admins have all, and peers are the nodes. */
+    /** Clients have the permissions that the access file gives them, admins have all, and peers are the nodes. */
     public enum Role {
         CLIENT,
         ADMIN,

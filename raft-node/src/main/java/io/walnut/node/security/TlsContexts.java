@@ -26,17 +26,17 @@ public final class TlsContexts {
     /** A handshake takes two round trips; the rest is for engines that report its end late. */
     private static final int MAX_ROUND_TRIPS = 8;
 
-    private final AccessControl guard;
+    private final AccessControl access;
     private final String protocol;
     private Built built;
 
     private record Built(Certificates from, SslContext server, SslContext client) {}
 
     /** @param protocol the name of the port's protocol in the handshake (ALPN) */
-    public TlsContexts(AccessControl guard, String protocol) {
-        this.guard = guard;
+    public TlsContexts(AccessControl access, String protocol) {
+        this.access = access;
         this.protocol = protocol;
-        this.built = build(guard.certificates());
+        this.built = build(access.certificates());
     }
 
     public SslHandler server(ByteBufAllocator allocator) {
@@ -48,8 +48,8 @@ public final class TlsContexts {
     }
 
     private synchronized Built current() {
-        if (!built.from.equals(guard.certificates())) {
-            built = build(guard.certificates());
+        if (!built.from.equals(access.certificates())) {
+            built = build(access.certificates());
         }
         return built;
     }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-@SuppressWarnings("FutureReturnValueIgnored") // some appends are there only to take room
+@SuppressWarnings("FutureReturnValueIgnored") // some appends are there only to use up the budget
 class AppendBatcherTest {
     private static final int OVERHEAD = Command.ITEM_OVERHEAD_BYTES;
 
@@ -120,7 +120,7 @@ class AppendBatcherTest {
     }
 
     @Test
-    void whatArrivesWhileAllEntriesAreInFlightBecomesOneEntryInOrder() throws Exception {
+    void batchesThatArriveWhileAllEntriesAreInFlightBecomeOneEntryInOrder() throws Exception {
         List<CompletableFuture<Long>> answers = new ArrayList<>();
         for (int i = 0; i < 6; i++) {
             answers.add(append(i, 10));

@@ -24,16 +24,16 @@ import org.junit.jupiter.api.io.TempDir;
 class ClientTokenTest {
     @Test
     void aTokenAdmitsHealthChecksUntilItIsWithdrawn(@TempDir Path directory) throws Exception {
-        String rights = "rights: [{who: client:probe, verbs: status}]\n";
+        String permissions = "rights: [{who: client:probe, verbs: status}]\n";
         NodeMetrics metrics = new NodeMetrics();
         AtomicLong aheadSeconds = new AtomicLong();
         try (SecureCluster files = new SecureCluster(
                         directory,
                         1,
-                        rights + "tokens: [{who: client:probe, sha256: "
+                        permissions + "tokens: [{who: client:probe, sha256: "
                                 + Hashing.sha256().hashString("secret", UTF_8) + "}]");
                 FakeLogs logs = new FakeLogs(new AppendBatcher.Bounds(2, 1 << 20, 1 << 20));
-                AccessControl guard = AccessControl.start(
+                AccessControl access = AccessControl.start(
                         files.config(1, Map.of("audit.file", "none")),
                         metrics,
                         () -> Instant.now().plusSeconds(aheadSeconds.get()));
@@ -41,7 +41,7 @@ class ClientTokenTest {
                         files.config(1, Map.of()),
                         logs.service(files.config(1, Map.of()), metrics),
                         metrics,
-                        guard,
+                        access,
                         1 << 20)) {
             Metadata headers = new Metadata();
             headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer secret");
@@ -52,7 +52,7 @@ class ClientTokenTest {
                         .hasNext();
             }
 
-            files.access(rights);
+            files.access(permissions);
             LoopbackCluster.await("the connection is closed", () -> {
                 aheadSeconds.addAndGet(11);
                 return metrics.registry()

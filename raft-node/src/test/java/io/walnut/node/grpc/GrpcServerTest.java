@@ -137,7 +137,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void whatWasAppendedIsReadBackAsItWas() {
+    void appendedRecordsAreReadBackUnchanged() {
         assertThat(stub.append(append("one", "two")).getNextOffset()).isEqualTo(2);
         assertThat(stub.append(append("three")).getFirstOffset()).isEqualTo(2);
 
@@ -342,7 +342,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void anAppendDoesNotLookAtTheTailsOfOtherLogs() {
+    void anAppendDoesNotWakeTheTailsOfOtherLogs() {
         var _ = stub.createLog(CreateLogRequest.newBuilder().setName("idle").build());
         for (int i = 0; i < 20; i++) {
             assertThat(stub.tail(TailRequest.newBuilder().setLog("idle").build())
@@ -444,7 +444,7 @@ class GrpcServerTest {
     }
 
     @Test
-    void whatNamesALogByItsIdMeansNoLaterOneOfTheSameName() {
+    void aLogIdDoesNotMatchALaterLogOfTheSameName() {
         long old = stub.read(read(0)).next().getLogId();
         DeleteLogRequest delete =
                 DeleteLogRequest.newBuilder().setName("a/log").setLogId(old).build();

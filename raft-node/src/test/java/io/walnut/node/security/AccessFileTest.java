@@ -40,7 +40,7 @@ class AccessFileTest {
             rights: [{who: client:a, verbs: read}]             | 'logs' is missing
             rights: [{who: client:a, logs: '', verbs: read}]   | 'logs' is missing or empty
             rights: [{who: a, logs: x, verbs: read}]           | expected client:NAME or anyone
-            rights: [{who: admin:a, logs: x, verbs: read}]     | admins have all rights
+            rights: [{who: admin:a, logs: x, verbs: read}]     | admins have all permissions
             rights: [{who: client:a, logs: x, verbs: write}]   | found 'write', expected one of [read, append
             rights: [{who: client:a, logs: x/, verbs: read}]   | a prefix that ends with *
             rights: [{who: client:a, logs: x*y, verbs: read}]  | a prefix that ends with *

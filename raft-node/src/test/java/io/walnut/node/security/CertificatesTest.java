@@ -126,14 +126,14 @@ class CertificatesTest {
         TestCertificate ca =
                 TestCertificate.root("ca", TestCertificate.keys(caType, caBits), TestCertificate.FAR_FUTURE);
         TestCertificate node = ca.issue("peer:n1", TestCertificate.keys(type, bits));
-        try (AccessControl guard = start()) {
-            Certificates before = guard.certificates();
+        try (AccessControl access = start()) {
+            Certificates before = access.certificates();
             node.install(files, List.of(node), ca);
-            guard.look();
-            guard.look();
+            access.poll();
+            access.poll();
 
-            assertThat(guard.certificates()).isSameAs(before);
-            assertThat(guard.warnings()).singleElement().asString().contains("cannot reload its certificates");
+            assertThat(access.certificates()).isSameAs(before);
+            assertThat(access.warnings()).singleElement().asString().contains("cannot reload its certificates");
         }
         assertThatThrownBy(this::start).isInstanceOf(IOException.class).hasMessageContaining(reason);
         assertThatThrownBy(this::warningsOfValidate).hasMessageContaining(reason);
@@ -168,27 +168,27 @@ class CertificatesTest {
         log.list = new CopyOnWriteArrayList<>();
         log.start();
         logger.addAppender(log);
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             assertThat(expiryMetric()).isEqualTo(end.getEpochSecond());
-            assertThat(guard.warnings()).isEmpty();
+            assertThat(access.warnings()).isEmpty();
 
             for (String state : List.of("expires within a week, at ", "expired at ")) {
                 now = now.plus(Duration.ofDays(6));
-                guard.look();
+                access.poll();
                 String warning = "this node's CA 'CN=ending' " + state + end;
-                assertThat(guard.warnings()).singleElement().asString().contains(warning);
+                assertThat(access.warnings()).singleElement().asString().contains(warning);
                 assertThat(warningsOfValidate()).singleElement().asString().contains(warning);
                 assertThat(log.list)
                         .filteredOn(event -> event.getFormattedMessage().contains(warning))
                         .hasSize(1);
-                assertThat(guard.whyNotReady()).isEmpty();
+                assertThat(access.whyNotReady()).isEmpty();
             }
 
             TestCertificate renewed = TestCertificate.root("ending", ca.keys(), TestCertificate.FAR_FUTURE);
             TestCertificate.write(files.resolve("ca.crt"), List.of(ca, renewed));
-            guard.look();
-            guard.look();
-            assertThat(guard.warnings()).isEmpty();
+            access.poll();
+            access.poll();
+            assertThat(access.warnings()).isEmpty();
             assertThat(expiryMetric()).isEqualTo(TestCertificate.FAR_FUTURE.getEpochSecond());
         } finally {
             logger.detachAppender(log);
@@ -198,9 +198,9 @@ class CertificatesTest {
     @Test
     void anotherTrustedCaThatHasExpiredIsOnlyAWarning() throws Exception {
         installNodeOf(root, root, TestCertificate.root("former", TestCertificate.keys("EC", 256), now.minusSeconds(1)));
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             assertThat(warningsOfValidate()).singleElement().asString().contains("trusted CA 'CN=former' expired");
-            assertThat(guard.warnings()).isEmpty();
+            assertThat(access.warnings()).isEmpty();
             assertThat(expiryMetric()).isEqualTo(TestCertificate.FAR_FUTURE.getEpochSecond());
         }
     }
@@ -208,11 +208,11 @@ class CertificatesTest {
     @Test
     void aShortLivedCertificateRaisesTheAlarmOnlyInItsLastQuarter() throws Exception {
         cluster.authority.issue(files, "peer:n1", SecureCluster.HOSTS, now, now.plus(Duration.ofHours(24)));
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             now = now.plus(Duration.ofHours(17));
-            assertThat(guard.warnings()).isEmpty();
+            assertThat(access.warnings()).isEmpty();
             now = now.plus(Duration.ofHours(2));
-            assertThat(guard.warnings()).singleElement().asString().contains("'CN=peer:n1' expires within a week");
+            assertThat(access.warnings()).singleElement().asString().contains("'CN=peer:n1' expires within a week");
         }
     }
 
@@ -220,13 +220,13 @@ class CertificatesTest {
     void aNodeWithTheSharedCertificateIsRevokedByItsIdAlone() throws Exception {
         cluster.authority.issue(files, "peer:*", SecureCluster.HOSTS);
         cluster.access("revoked: [peer:n3]");
-        try (AccessControl guard = start()) {
-            guard.admit(() -> List.of("n1", "n2"), _ -> true);
-            Principal shared = guard.verify(guard.certificates().chain()).who();
+        try (AccessControl access = start()) {
+            access.admit(() -> List.of("n1", "n2"), _ -> true);
+            Principal shared = access.verify(access.certificates().chain()).who();
 
-            guard.requireMember(shared, "n2");
-            assertThatThrownBy(() -> guard.requireMember(shared, "n3")).hasMessageContaining("peer:n3 is revoked");
-            assertThat(guard.whyNotReady()).isEmpty();
+            access.requireMember(shared, "n2");
+            assertThatThrownBy(() -> access.requireMember(shared, "n3")).hasMessageContaining("peer:n3 is revoked");
+            assertThat(access.whyNotReady()).isEmpty();
         }
     }
 }

@@ -39,7 +39,7 @@ class JoinWithTlsTest {
     }
 
     @Test
-    void aMemberThatMissedAJoinElectsTheNewMemberButTellsAStrangerNothing(@TempDir Path directory) throws Exception {
+    void aMemberThatMissedAJoinElectsTheNewMemberButTellsAnOutsiderNothing(@TempDir Path directory) throws Exception {
         try (SecureCluster cluster = new SecureCluster(directory, 5, "{}");
                 Walnut walnut = cluster.client(cluster.issue("admin:root")).build()) {
             String founders = String.join(",", address(cluster, 1), address(cluster, 2), address(cluster, 3));
@@ -63,9 +63,9 @@ class JoinWithTlsTest {
             newcomer.close();
 
             Node behind = start(cluster, 2, "always", founders);
-            try (Node stranger = start(cluster, 5, "always", address(cluster, 2))) {
+            try (Node outsider = start(cluster, 5, "always", address(cluster, 2))) {
                 cluster.awaitAudit(2, "'n5' is not a member");
-                await("its reason", () -> stranger.health().reason().contains("not a member"));
+                await("its reason", () -> outsider.health().reason().contains("not a member"));
                 assertThat(walnut.status("127.0.0.1:" + cluster.port(5, "client"))
                                 .members())
                         .extracting(ClusterStatus.Member::id)

@@ -41,19 +41,20 @@ import org.junit.jupiter.params.provider.ValueSource;
 class JwtsTest {
     private final ECKey key = new ECKeyGenerator(Curve.P_256).generate();
     private final Path keys;
-    private final AccessControl guard;
+    private final AccessControl accessControl;
     private volatile Instant now = Instant.now();
 
     JwtsTest(@TempDir Path directory) throws Exception {
         keys = Files.writeString(directory.resolve("keys.json"), new JWKSet(key).toString());
         var files = new SecureCluster(
                 directory, 1, "jwt: {keys: keys.json, issuer: login, audience: walnut}\nrevoked: client:former");
-        guard = AccessControl.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), () -> now);
+        accessControl =
+                AccessControl.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), () -> now);
     }
 
     @AfterEach
     void close() {
-        guard.close();
+        accessControl.close();
     }
 
     private JWTClaimsSet.Builder claims() {
@@ -75,7 +76,7 @@ class JwtsTest {
     }
 
     private Caller caller(String token) throws AccessRefusedException {
-        return guard.identify(Principal.ANYONE, "bearer " + token);
+        return accessControl.identify(Principal.ANYONE, "bearer " + token);
     }
 
     @Test
@@ -162,8 +163,8 @@ class JwtsTest {
         Caller first = caller(claims());
         RSAKey next = new RSAKeyGenerator(2048).generate();
         Files.writeString(keys, new JWKSet(next).toString());
-        guard.look();
-        guard.look();
+        accessControl.poll();
+        accessControl.poll();
         Caller second = caller(sign(claims(), JWSAlgorithm.RS256, new RSASSASigner(next)));
 
         assertThat(first.hasLapsed()).isTrue();
@@ -176,8 +177,8 @@ class JwtsTest {
     void anEmptyKeySetWithdrawsTheLastKey() throws Exception {
         Caller caller = caller(claims());
         Files.writeString(keys, new JWKSet().toString());
-        guard.look();
-        guard.look();
+        accessControl.poll();
+        accessControl.poll();
         assertThat(caller.hasLapsed()).isTrue();
     }
 
@@ -205,24 +206,24 @@ class JwtsTest {
     void aBrokenKeySetKeepsTheKeysAndHoldsUpNoRevocation() throws Exception {
         Caller revoked = caller(claims());
         Files.writeString(keys, "{");
-        guard.look();
-        guard.look();
+        accessControl.poll();
+        accessControl.poll();
         Path access = keys.resolveSibling("access.yaml");
         Files.move(
                 Files.writeString(
                         keys.resolveSibling("draft"), Files.readString(access).replace("former", "orders")),
                 access,
                 StandardCopyOption.ATOMIC_MOVE);
-        guard.look();
-        guard.look();
+        accessControl.poll();
+        accessControl.poll();
 
         assertThat(revoked.hasLapsed()).isTrue();
         assertThat(caller(claims().subject("mail")).who()).hasToString("client:mail");
-        assertThat(guard.warnings()).singleElement().asString().contains("cannot reload its access file");
+        assertThat(accessControl.warnings()).singleElement().asString().contains("cannot reload its access file");
 
         Files.writeString(keys, new JWKSet(key).toString());
-        guard.look();
-        guard.look();
-        assertThat(guard.warnings()).isEmpty();
+        accessControl.poll();
+        accessControl.poll();
+        assertThat(accessControl.warnings()).isEmpty();
     }
 }

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Certificates and rights change while clients work. */
+/** Certificates and permissions change while clients work. */
 @Tag("full")
 class ReloadTest {
     private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -146,7 +146,7 @@ class ReloadTest {
             assertThat(renewsToken.append("log", record).firstOffset()).isEqualTo(4);
             assertThat(tails.getFirst().poll(LIMIT)).isNotNull();
             List<String> reasons = List.of(
-                    "client:a has no right on any log|client:a lacks the right",
+                    "client:a has no permission on any log|client:a lacks the permission",
                     "admin:former is revoked",
                     "the access token is unknown");
             for (int i = 0; i < reasons.size(); i++) {
@@ -171,17 +171,17 @@ class ReloadTest {
         SecureCluster files = new SecureCluster(directory, 1, "revoked: [admin:former]");
         NodeMetrics metrics = new NodeMetrics();
         AtomicReference<Instant> now = new AtomicReference<>(Instant.now());
-        try (AccessControl guard =
+        try (AccessControl accessControl =
                 AccessControl.start(files.config(1, Map.of("audit.file", "none")), metrics, now::get)) {
-            Certificates before = guard.certificates();
-            AccessControl.Proof proof = guard.verify(before.chain());
+            Certificates before = accessControl.certificates();
+            AccessControl.Proof proof = accessControl.verify(before.chain());
             files.access("revoked: [former");
             Files.writeString(files.tls(1).resolve("tls.key"), "");
-            guard.look();
-            guard.look();
+            accessControl.poll();
+            accessControl.poll();
 
-            assertThat(guard.certificates()).isSameAs(before);
-            assertThat(guard.rules().revoked()).hasSize(1);
+            assertThat(accessControl.certificates()).isSameAs(before);
+            assertThat(accessControl.rules().revoked()).hasSize(1);
             assertThat(metrics.registry().gauge("walnut_reload_failed").getValue())
                     .isEqualTo(1);
             proof.check();
@@ -193,17 +193,21 @@ class ReloadTest {
     @Test
     void aNodeThatIsRevokedSaysWhyItIsNotReady() throws Exception {
         SecureCluster files = new SecureCluster(directory, 1, "revoked: [peer:n2]");
-        try (AccessControl guard = AccessControl.start(
+        try (AccessControl accessControl = AccessControl.start(
                 files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), InstantSource.system())) {
-            assertThat(guard.whyNotReady()).isEmpty();
+            assertThat(accessControl.whyNotReady()).isEmpty();
             for (String entry : List.of(
                     "peer:n1",
                     "serial:%X"
-                            .formatted(guard.certificates().chain().getFirst().getSerialNumber()))) {
+                            .formatted(accessControl
+                                    .certificates()
+                                    .chain()
+                                    .getFirst()
+                                    .getSerialNumber()))) {
                 files.access("revoked: [" + entry + "]");
-                guard.look();
-                guard.look();
-                assertThat(guard.whyNotReady().orElseThrow())
+                accessControl.poll();
+                accessControl.poll();
+                assertThat(accessControl.whyNotReady().orElseThrow())
                         .contains("is revoked", entry.startsWith("peer") ? entry : "serial number");
             }
         }
@@ -213,16 +217,18 @@ class ReloadTest {
     void withoutAnAccessFileEveryClientOfTheCaMayDoEverythingAndNobodyElse() throws Exception {
         NodeConfig config =
                 new SecureCluster(directory, 1, "").config(1, Map.of("audit.file", "none", "access.file", "none"));
-        try (AccessControl guard = AccessControl.start(config, new NodeMetrics(), InstantSource.system())) {
-            assertThat(guard.identify(new Principal(Principal.Role.CLIENT, "a"), null)
+        try (AccessControl accessControl = AccessControl.start(config, new NodeMetrics(), InstantSource.system())) {
+            assertThat(accessControl
+                            .identify(new Principal(Principal.Role.CLIENT, "a"), null)
                             .may(Permission.DELETE, "x"))
                     .isTrue();
-            assertThat(guard.identify(new Principal(Principal.Role.PEER, "n1"), null)
+            assertThat(accessControl
+                            .identify(new Principal(Principal.Role.PEER, "n1"), null)
                             .may(Permission.READ, "x"))
                     .isFalse();
-            assertThat(guard.identify(Principal.ANYONE, null).may(Permission.STATUS, ""))
+            assertThat(accessControl.identify(Principal.ANYONE, null).may(Permission.STATUS, ""))
                     .isFalse();
-            assertThatThrownBy(() -> guard.identify(Principal.ANYONE, "Bearer x"))
+            assertThatThrownBy(() -> accessControl.identify(Principal.ANYONE, "Bearer x"))
                     .isInstanceOf(AccessRefusedException.class);
         }
     }
@@ -234,13 +240,13 @@ class ReloadTest {
         files.authority.issue(
                 files.tls(1), "peer:n1", SecureCluster.HOSTS, start.minusSeconds(60), start.plusSeconds(60));
         AtomicReference<Instant> now = new AtomicReference<>(start);
-        try (AccessControl guard =
+        try (AccessControl accessControl =
                 AccessControl.start(files.config(1, Map.of("audit.file", "none")), new NodeMetrics(), now::get)) {
             AccessControl.Proof member =
-                    guard.verify(Pem.certificates(files.tls(2).resolve("tls.crt")));
-            assertThat(guard.whyNotReady()).isEmpty();
+                    accessControl.verify(Pem.certificates(files.tls(2).resolve("tls.crt")));
+            assertThat(accessControl.whyNotReady()).isEmpty();
             now.set(start.plusSeconds(61));
-            assertThat(guard.whyNotReady().orElseThrow()).contains("own certificate expired");
+            assertThat(accessControl.whyNotReady().orElseThrow()).contains("own certificate expired");
             assertThatThrownBy(member::check).hasMessageContaining("own certificate expired");
         }
     }
@@ -265,14 +271,15 @@ class ReloadTest {
     void eachWrongEditIsReportedOnce() throws Exception {
         SecureCluster files = new SecureCluster(directory, 1, "");
         Files.createDirectory(directory.resolve("n1"));
-        AccessControl guard = AccessControl.start(files.config(1, Map.of()), new NodeMetrics(), InstantSource.system());
-        try (guard) {
+        AccessControl accessControl =
+                AccessControl.start(files.config(1, Map.of()), new NodeMetrics(), InstantSource.system());
+        try (accessControl) {
             for (String wrong : List.of("revoked: [a]", "revoked: [ab]")) {
                 files.access(wrong);
-                IntStream.range(0, 4).forEach(_ -> guard.look());
+                IntStream.range(0, 4).forEach(_ -> accessControl.poll());
             }
         }
-        Objects.requireNonNull(guard.audit().writer).join();
+        Objects.requireNonNull(accessControl.audit().writer).join();
 
         assertThat(files.audit(1).lines())
                 .hasSize(2)

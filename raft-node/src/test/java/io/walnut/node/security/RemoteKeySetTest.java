@@ -116,26 +116,26 @@ class RemoteKeySetTest {
     }
 
     private AccessControl start() throws Exception {
-        AccessControl guard = AccessControl.start(cluster.config(1, Map.of("audit.file", "none")), metrics, () -> now);
-        pass(guard, Duration.ZERO);
-        return guard;
+        AccessControl access = AccessControl.start(cluster.config(1, Map.of("audit.file", "none")), metrics, () -> now);
+        pass(access, Duration.ZERO);
+        return access;
     }
 
     /** Advances the clock, and waits for the fetch that this makes due, if any. */
-    private void pass(AccessControl guard, Duration time) {
+    private void pass(AccessControl access, Duration time) {
         now = now.plus(time);
-        guard.look();
-        guard.look();
-        RemoteKeySet keys = Objects.requireNonNull(guard.rules().remoteKeys());
+        access.poll();
+        access.poll();
+        RemoteKeySet keys = Objects.requireNonNull(access.rules().remoteKeys());
         LoopbackCluster.await("the fetch ends", () -> !keys.isFetching());
     }
 
-    private Caller caller(AccessControl guard, ECKey key) throws Exception {
-        return guard.identify(Principal.ANYONE, "Bearer " + token(key));
+    private Caller caller(AccessControl access, ECKey key) throws Exception {
+        return access.identify(Principal.ANYONE, "Bearer " + token(key));
     }
 
-    private void assertRefused(AccessControl guard, ECKey key, boolean temporarily) {
-        assertThatThrownBy(() -> caller(guard, key))
+    private void assertRefused(AccessControl access, ECKey key, boolean temporarily) {
+        assertThatThrownBy(() -> caller(access, key))
                 .isInstanceOfSatisfying(
                         AccessRefusedException.class,
                         refusal -> assertThat(refusal.isTemporary()).isEqualTo(temporarily));
@@ -177,55 +177,55 @@ class RemoteKeySetTest {
 
     @Test
     void unknownKeysCauseOneFetchPerIntervalAndAreThenRefusedForGood() throws Exception {
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             for (int i = 0; i < 4; i++) {
-                assertRefused(guard, key("unknown" + i), true);
-                pass(guard, Duration.ofSeconds(1));
+                assertRefused(access, key("unknown" + i), true);
+                pass(access, Duration.ofSeconds(1));
             }
             assertThat(requests).hasValue(1);
 
-            pass(guard, Duration.ofSeconds(1));
+            pass(access, Duration.ofSeconds(1));
             assertThat(requests).hasValue(2);
-            assertRefused(guard, key("unknown0"), false);
+            assertRefused(access, key("unknown0"), false);
         }
     }
 
     @Test
     void aFetchThatBeganBeforeATokenArrivedDoesNotRefuseItAndHoldsUpNoCall() throws Exception {
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             bodyAllowed = new CompletableFuture<>();
             now = now.plus(RemoteKeySet.REFRESH_INTERVAL);
             LoopbackCluster.await("the second request", () -> requests.get() == 2);
             body = new JWKSet(second).toString();
-            assertRefused(guard, second, true);
-            assertThat(caller(guard, first).who()).hasToString("client:orders");
+            assertRefused(access, second, true);
+            assertThat(caller(access, first).who()).hasToString("client:orders");
 
             bodyAllowed.complete(true);
-            pass(guard, Duration.ZERO);
-            assertRefused(guard, second, true);
-            pass(guard, RemoteKeySet.MIN_INTERVAL);
-            assertThat(caller(guard, second).who()).hasToString("client:orders");
+            pass(access, Duration.ZERO);
+            assertRefused(access, second, true);
+            pass(access, RemoteKeySet.MIN_INTERVAL);
+            assertThat(caller(access, second).who()).hasToString("client:orders");
         }
     }
 
     @Test
     void aWithdrawnKeyEndsItsCallsAndKeepsTheFingerprint() throws Exception {
-        try (AccessControl guard = start()) {
-            Caller caller = caller(guard, first);
-            String fingerprint = guard.rules().fingerprint();
+        try (AccessControl access = start()) {
+            Caller caller = caller(access, first);
+            String fingerprint = access.rules().fingerprint();
             body = new JWKSet(second).toString();
             assertThat(caller.hasLapsed()).isFalse();
-            pass(guard, RemoteKeySet.REFRESH_INTERVAL);
+            pass(access, RemoteKeySet.REFRESH_INTERVAL);
 
             assertThat(caller.hasLapsed()).isTrue();
-            assertThat(guard.rules().fingerprint()).isEqualTo(fingerprint);
+            assertThat(access.rules().fingerprint()).isEqualTo(fingerprint);
         }
     }
 
     @ParameterizedTest
     @CsvSource({"503, keys", "302, keys", "200, no keys", "200, too large"})
     void aFailedFetchIsReportedAndKeepsTheLastKeys(int wrongStatus, String content) throws Exception {
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             String next = new JWKSet(second).toString();
             status = wrongStatus;
             body = switch (content) {
@@ -233,33 +233,33 @@ class RemoteKeySetTest {
                 case "too large" -> next + " ".repeat(RemoteKeySet.MAX_BYTES);
                 default -> "<html>";
             };
-            pass(guard, RemoteKeySet.REFRESH_INTERVAL);
+            pass(access, RemoteKeySet.REFRESH_INTERVAL);
 
             assertThat(requests).hasValue(2);
-            assertThat(caller(guard, first).who()).hasToString("client:orders");
-            assertThat(guard.warnings()).singleElement().asString().contains("cannot fetch the keys");
+            assertThat(caller(access, first).who()).hasToString("client:orders");
+            assertThat(access.warnings()).singleElement().asString().contains("cannot fetch the keys");
             assertThat(metrics.registry().gauge("walnut_reload_failed").getValue())
                     .isEqualTo(1);
 
             status = 200;
             body = next;
-            pass(guard, RemoteKeySet.RETRY_INTERVAL);
-            assertThat(guard.warnings()).isEmpty();
-            assertThat(caller(guard, second).who()).hasToString("client:orders");
+            pass(access, RemoteKeySet.RETRY_INTERVAL);
+            assertThat(access.warnings()).isEmpty();
+            assertThat(caller(access, second).who()).hasToString("client:orders");
         }
     }
 
     @Test
     void theKeysOutlastChangesOfTheAccessFileWhileTheIssuerIsDown() throws Exception {
-        try (AccessControl guard = start()) {
+        try (AccessControl access = start()) {
             status = 503;
             for (String ca : List.of("ca/ca.crt", "missing.crt", "other.crt")) {
                 TestCertificate.write(directory.resolve("other.crt"), List.of(TestCertificate.root("other")));
                 access(ca, "client:" + ca);
-                pass(guard, Duration.ZERO);
+                pass(access, Duration.ZERO);
 
-                assertThat(guard.rules().revoked()).singleElement().hasToString("client:" + ca);
-                assertThat(caller(guard, first).who()).hasToString("client:orders");
+                assertThat(access.rules().revoked()).singleElement().hasToString("client:" + ca);
+                assertThat(caller(access, first).who()).hasToString("client:orders");
             }
         }
     }

@@ -149,7 +149,7 @@ class TlsMatrixTest {
             early,              is not valid before
             other CA,           to a CA that the node trusts
             issued by a client, to a CA that the node trusts
-            two words,          names nobody
+            two words,          names no principal
             admin:former,       admin:former is revoked
             withdrawn,          by its serial number
             """)

@@ -89,7 +89,7 @@ public final class HeapGuard {
         String items = kind.toString().replace('-', ' ');
         throw ServiceException.of(
                 Code.HEAP_FULL,
-                "the heap of node " + member.nodeId + " has no room for more " + items + ": the state takes "
+                "the heap of node " + member.nodeId + " has no space for more " + items + ": the state takes "
                         + mebibytes(usage.bytes()) + " ("
                         + mebibytes(usage.of(kind).bytes()) + " for "
                         + usage.of(kind).count() + " " + items + "), and its limit is "

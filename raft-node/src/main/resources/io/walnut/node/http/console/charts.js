@@ -11,7 +11,7 @@ const LANE = 19;
 const NARROWEST = 160;
 const SHORTEST_MS = 30_000;
 const LATENCY_MS = 30_000;
-const NEEDS_METRICS = "Needs the right 'metrics'.";
+const NEEDS_METRICS = "Needs the permission 'metrics'.";
 
 const text = (x, y, anchor, content, style = 'tick') => svg('text', {x, y, 'text-anchor': anchor, 'class': style}, content);
 const sum = values => values.reduce((a, b) => a + b, 0);

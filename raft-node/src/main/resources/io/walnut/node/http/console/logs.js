@@ -24,7 +24,7 @@ const hasKey = record => (record.key ?? record.key_base64) !== undefined;
 export async function refreshLogs(session, name) {
   const reason = !session.shows_logs
     ? ['This node does not show logs at its HTTP port. To show them and their records, set ', h('code', {}, 'http.console: all'), '.']
-    : !session.may.logs && 'You have no right on any log. An operator grants rights in the access file.';
+    : !session.may.logs && 'You have no permission on any log. An operator grants permissions in the access file.';
   $('logs-note').hidden = !reason;
   $('logs-panes').hidden = Boolean(reason);
   show($('logs-note'), reason);
@@ -79,7 +79,7 @@ async function refreshLog() {
   if (open.id !== log.id) open = {...fresh(open.name), id: log.id}; // also after it was deleted and created again
   show($('log-facts'), details(log));
   $('tail').hidden = !log.readable;
-  if (!log.readable) show($('log-note'), "Its records need the right 'read'.");
+  if (!log.readable) show($('log-note'), "Its records need the permission 'read'.");
   else if (open.following) await load({from: open.next, last: ROWS}, open.records);
 }
 

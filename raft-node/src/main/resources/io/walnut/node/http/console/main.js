@@ -35,7 +35,7 @@ async function poll() {
     session = answer;
     sessionTime = Date.now();
     showAccount();
-    if (!session.may.status) return lockOut(session.who && `${session.who} has no right on any log; an operator grants rights in the access file`);
+    if (!session.may.status) return lockOut(session.who && `${session.who} has no permission on any log; an operator grants permissions in the access file`);
   }
   const [cluster, traffic, board] = await Promise.all([
     get('cluster'), session.may.metrics && get('traffic'), session.may.admin && get('alarms')]);

@@ -26,9 +26,9 @@ import org.junit.jupiter.params.provider.FieldSource;
 
 /** Who may use which route, on a node with TLS and an access file. */
 @Tag("full")
-class ApiRightsTest {
+class ApiPermissionsTest {
     private static final List<String> CALLERS = List.of(
-            "nobody", "client:idle", "client:scraper", "client:writer", "client:reader", "peer:n1", "admin:root");
+            "anonymous", "client:idle", "client:scraper", "client:writer", "client:reader", "peer:n1", "admin:root");
 
     /** The statuses are in the order of {@link #CALLERS}. */
     private static final List<String> MATRIX = """
@@ -63,7 +63,7 @@ class ApiRightsTest {
                 tokens: [{who: "client:reader", sha256: "%s"}]
                 """.formatted(Hashing.sha256().hashString("open-sesame", UTF_8)));
         for (String who : CALLERS) {
-            IDENTITIES.put(who, who.equals("nobody") ? cluster.anonymous() : cluster.issue(who));
+            IDENTITIES.put(who, who.equals("anonymous") ? cluster.anonymous() : cluster.issue(who));
         }
         var _ = cluster.start(1, Map.of());
         try (Walnut admin = cluster.client(cluster.issue("admin:root")).build()) {
@@ -90,7 +90,7 @@ class ApiRightsTest {
 
     @ParameterizedTest
     @FieldSource("MATRIX")
-    void eachRouteNeedsTheRightsOfItsCall(String row) {
+    void eachRouteNeedsThePermissionsOfItsCall(String row) {
         List<String> cells = List.of(row.split(" +", -1));
 
         assertThat(CALLERS.parallelStream()
@@ -100,7 +100,7 @@ class ApiRightsTest {
 
     @Test
     void everyRouteIsInTheMatrixAndInTheManual() throws IOException {
-        String message = get("nobody", "", "").json().get("message").asText();
+        String message = get("anonymous", "", "").json().get("message").asText();
         List<String> routes = Stream.of(message.split("expected one of ", 2)[1].split(", ", -1))
                 .map(path -> path.substring(Api.ROOT.length()))
                 .toList();
@@ -134,9 +134,9 @@ class ApiRightsTest {
     void aTokenCountsInsteadOfTheCertificate() {
         String token = "Authorization: Bearer open-sesame\r\n";
 
-        assertThat(get("nobody", "session", token).ok().toString()).isEqualTo("""
+        assertThat(get("anonymous", "session", token).ok().toString()).isEqualTo("""
                 {"who":"client:reader","shows_logs":true,"may":{"status":true,"metrics":false,"admin":false,"logs":true}}""");
-        assertThat(get("nobody", "records?log=zoo", token).status()).isEqualTo(200);
+        assertThat(get("anonymous", "records?log=zoo", token).status()).isEqualTo(200);
         assertThat(get("admin:root", "records?log=theirs", token).status()).isEqualTo(403);
     }
 

@@ -50,8 +50,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Every call, by every kind of caller. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class RightsMatrixTest {
-    private static final List<String> VERBS =
+class PermissionMatrixTest {
+    private static final List<String> PERMISSIONS =
             List.of("read", "append", "consume", "create", "alter", "trim", "delete", "describe");
     /** A call, what it needs, and a request with each field that can name a log. */
     private static final String CALLS = """
@@ -104,8 +104,9 @@ class RightsMatrixTest {
                 directory,
                 1,
                 "rights:\n- {who: client:scraper, verbs: metrics}\n- {who: client:lister, logs: [l/a*, l/ab*, l/c, l/e/*], verbs: read}\n"
-                        + VERBS.stream()
-                                .map(verb -> "- {who: client:%s, logs: own/*, verbs: [%s]}\n".formatted(verb, verb))
+                        + PERMISSIONS.stream()
+                                .map(permission -> "- {who: client:%s, logs: own/*, verbs: [%s]}\n"
+                                        .formatted(permission, permission))
                                 .collect(Collectors.joining())
                         + "tokens:\n- {who: client:append, sha256: " + AccessRules.sha256("secret-of-append") + "}");
         cluster.start(1, Map.of());
@@ -227,20 +228,20 @@ class RightsMatrixTest {
                 "client:delete",
                 "client:describe"
             })
-    void aCallerGetsExactlyItsRights(String who) throws Exception {
+    void aCallerGetsExactlyItsPermissions(String who) throws Exception {
         ManagedChannel channel = cluster.channel(who.contains(":") ? cluster.issue(who) : cluster.anonymous());
         assertAdminCalls(channel, who);
-        String verb = who.equals("token") ? "append" : who.replace("client:", "");
+        String permission = who.equals("token") ? "append" : who.replace("client:", "");
         for (String line : CALLS.lines().toList()) {
             String[] row = line.split(" *\\| *", -1);
             for (String log : List.of("own/log", "owner")) {
                 boolean allowed = who.startsWith("admin:")
                         || switch (row[1]) {
                             case "nothing" -> true;
-                            case "known" -> VERBS.contains(verb) || who.startsWith("peer:");
-                            case "some" -> VERBS.contains(verb);
-                            case "any" -> VERBS.contains(verb) && log.equals("own/log");
-                            default -> verb.equals(row[1]) && log.equals("own/log");
+                            case "known" -> PERMISSIONS.contains(permission) || who.startsWith("peer:");
+                            case "some" -> PERMISSIONS.contains(permission);
+                            case "any" -> PERMISSIONS.contains(permission) && log.equals("own/log");
+                            default -> permission.equals(row[1]) && log.equals("own/log");
                         };
                 Outcome outcome =
                         call(channel, who.equals("token") ? "secret-of-append" : "", row[0], row[2].replace("%s", log));
@@ -261,7 +262,7 @@ class RightsMatrixTest {
 
     @ParameterizedTest
     @CsvSource({"client:scraper, 200", "admin:root, 200", "client:read, 403", "peer:n1, 403"})
-    void metricsNeedTheirOwnRight(String who, int status) throws Exception {
+    void metricsNeedTheirOwnPermission(String who, int status) throws Exception {
         assertThat(SecureCluster.get(cluster.socket(cluster.issue(who), "http"), "/metrics", ""))
                 .startsWith("HTTP/1.1 " + status);
     }
@@ -306,7 +307,7 @@ class RightsMatrixTest {
 
         assertThat(outcome.answers).singleElement().matches(answer -> ((AppendStreamResponse) answer).hasOk());
         assertThat(outcome.status.getDescription())
-                .contains("client:append lacks the right 'append' on log 'theirs/oldest'");
+                .contains("client:append lacks the permission 'append' on log 'theirs/oldest'");
         assertThat(admin.describe("own/stream").endOffset()).isEqualTo(1);
         assertThat(admin.describe("theirs/oldest").endOffset()).isEqualTo(1);
     }
@@ -348,11 +349,11 @@ class RightsMatrixTest {
     }
 
     @Test
-    void aRefusedLookAtALogDoesNotAskForTheRightToDescribe() throws Exception {
+    void aRefusedDescribeDoesNotNameAPermission() throws Exception {
         assertThat(call(cluster.channel(cluster.issue("client:append")), "", "DescribeLog", "name: 'owner'")
                         .status
                         .getDescription())
-                .contains("client:append has no right on log 'owner'");
+                .contains("client:append has no permission on log 'owner'");
     }
 
     @Test
