@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Writes a scorecard as a Markdown document for the directory {@code docs}. */
+/** Writes a scorecard as a Markdown document for the directory {@code docs/internals}. */
 public final class Markdown {
     private Markdown() {}
 
@@ -18,22 +18,22 @@ public final class Markdown {
         StringBuilder text = new StringBuilder("""
                 # Robustness
 
-                The totals of %s runs under faults, and of the test suites. Do not edit this page:
-                `%s` writes it. The ledger has the details: each [run](robustness/runs.jsonl),
-                each [planted bug](robustness/bugs.jsonl), each [bug found in Walnut](robustness/found.jsonl), and the figures of the
-                [suites](robustness/suites.jsonl).
+                This page shows the totals of %s runs under faults, and of the test suites. Do not edit it:
+                `%s` generates it. The ledger has the details of each [run](../robustness/runs.jsonl),
+                each [planted bug](../robustness/bugs.jsonl) and the [suites](../robustness/suites.jsonl).
 
                 """.formatted(number(card.runs()), command));
-        table(text, List.of("figure", "now", "goal for the first release"));
+        table(text, List.of("figure", "value"));
         card.rows().stream()
-                .filter(Markdown::isMeasured)
-                .forEach(row -> row(text, List.of(row.figure(), row.now(), row.wanted())));
+                .filter(row -> isMeasured(row)
+                        && !row.figure().equals(Scorecard.BUGS_FOUND)) // that counts bugs of earlier versions
+                .forEach(row -> row(text, List.of(row.figure(), row.now())));
         String missing = card.rows().stream()
                 .filter(row -> !isMeasured(row))
                 .map(Row::figure)
                 .collect(Collectors.joining("; "));
         if (!missing.isEmpty()) {
-            text.append("\nNot measured yet: ").append(missing).append(".\n");
+            text.append("\nNot measured: ").append(missing).append(".\n");
         }
         text.append("\n## Fault classes\n\n`./walnut chaos run --faults NAME` injects a fault.\n\n");
         table(text, List.of("class", "what happens", "faults", "injected", "runs", "runs with a violation"));
@@ -43,7 +43,7 @@ public final class Markdown {
                         List.of(
                                 each.faultClass().id(),
                                 each.faultClass().text(),
-                                each.faults().isEmpty() ? "none yet" : String.join(", ", each.faults()),
+                                each.faults().isEmpty() ? "none" : String.join(", ", each.faults()),
                                 number(each.injected()),
                                 number(each.runs()),
                                 number(each.violated()))));

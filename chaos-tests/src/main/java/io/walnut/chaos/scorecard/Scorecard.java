@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * The totals of a ledger. All figures are always there, also those that nobody has measured yet.
+ * The totals of a ledger. All figures are always there, including those that were not measured.
  *
  * @param runs number of runs
  * @param rows the totals
@@ -26,6 +26,7 @@ import java.util.stream.StreamSupport;
  */
 public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<JsonNode> bugs, List<JsonNode> found) {
     static final String NOT_MEASURED = "not measured";
+    static final String BUGS_FOUND = "bugs found in Walnut";
     private static final int OFTEN = 100;
 
     public Scorecard {
@@ -35,7 +36,7 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
         found = List.copyOf(found);
     }
 
-    /** A figure, its current value, and the goal for the first release. */
+    /** A figure, its value, and a target value, which only the JSON output shows. */
     public record Row(String figure, String now, String wanted) {}
 
     /**
@@ -152,7 +153,7 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
         rows.add(suite(ledger, "damages", "damaged files that were handled as documented", "100 %"));
         rows.add(suite(ledger, "fuzz-executions", "fuzzed inputs", "100,000,000"));
         rows.add(new Row("planted bugs found; median time", bugs(ledger), "25 of 30; 10 min"));
-        rows.add(row("bugs found in Walnut", ledger.found().size(), ""));
+        rows.add(row(BUGS_FOUND, ledger.found().size(), ""));
         rows.add(new Row(
                 "time without an acknowledged append after the leader was killed: median / p99",
                 silence(ledger),

@@ -106,7 +106,8 @@ class ScorecardTest {
         assertThat(now(card, "operations in the longest")).isEqualTo("7");
         assertThat(Markdown.of(card, "COMMAND"))
                 .contains("| planted bugs found; median time | 1 of 4; 20 s |")
-                .contains("Not measured yet: ");
+                .contains("Not measured: ")
+                .doesNotContain("goal", "25 of 30", Scorecard.BUGS_FOUND);
     }
 
     @Test
