@@ -45,7 +45,7 @@ record AtomicRule(Rules rules, Map<String, List<Operation>> logs) {
                 .sorted(Comparator.comparingLong(
                         parts -> parts.stream().mapToLong(rules::offsetOf).max().orElseThrow()))
                 .toList();
-        Timeline timeline = new Timeline();
+        MonotonicCheck timeline = new MonotonicCheck();
         for (int i = 0; i < example.size(); i++) {
             Map<Long, Long> callsUpTo = new HashMap<>(Map.of(0L, 0L));
             long end = 0;

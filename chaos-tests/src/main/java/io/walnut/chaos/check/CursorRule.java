@@ -49,7 +49,7 @@ record CursorRule(Rules rules, List<Operation> log) {
     }
 
     private void checkPositions(List<Operation> held) {
-        Timeline timeline = new Timeline();
+        MonotonicCheck timeline = new MonotonicCheck();
         NavigableMap<Long, Operation> shown = new TreeMap<>();
         Map<Long, List<Operation>> movesTo = new HashMap<>();
         for (Operation call : log) {
@@ -101,14 +101,14 @@ record CursorRule(Rules rules, List<Operation> log) {
 
     /** A lease has three moments on the timeline: it is granted, held, and over. */
     private void checkEpochs(List<Operation> held, Map<Long, Operation> releases) {
-        Timeline timeline = new Timeline();
+        MonotonicCheck timeline = new MonotonicCheck();
         Map<Long, Operation> grants = new HashMap<>();
         Operation before = null;
         for (Operation call : held) {
             timeline.saw(call, 3 * call.get(LEASE) + (call.is(Action.LEASE) ? 0 : 1));
-            Operation twin = call.is(Action.LEASE) ? grants.put(call.get(LEASE), call) : null;
-            if (twin != null) {
-                rules.report(LEASE_BROKEN, call.get(POSITION), "two leases have the same epoch", twin, call);
+            Operation duplicate = call.is(Action.LEASE) ? grants.put(call.get(LEASE), call) : null;
+            if (duplicate != null) {
+                rules.report(LEASE_BROKEN, call.get(POSITION), "two leases have the same epoch", duplicate, call);
             }
             if (before != null && place(call) < place(before)) {
                 rules.report(

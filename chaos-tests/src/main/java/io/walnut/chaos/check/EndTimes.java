@@ -24,7 +24,7 @@ final class EndTimes {
     private static final long AT_ANY_TIME = Long.MIN_VALUE;
     private static final long NEVER = Long.MAX_VALUE;
 
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final LongUnaryOperator idAt;
     // Bounds by end of the log. Each is twice the time, plus one if the bound is from an append.
     private final Longs notBefore = new Longs(AT_ANY_TIME);
@@ -37,7 +37,7 @@ final class EndTimes {
      *
      * @param idAt returns the id of the record at an offset
      */
-    EndTimes(Findings findings, LongUnaryOperator idAt) {
+    EndTimes(ViolationCollector findings, LongUnaryOperator idAt) {
         this.findings = findings;
         this.idAt = idAt;
     }
@@ -107,8 +107,8 @@ final class EndTimes {
                             TORN_BATCH,
                             next - 1,
                             "a client saw the log end here, within a batch",
-                            Clue.appends(idAt.applyAsLong(next - 1)),
-                            Clue.sawEnd(next - 1));
+                            WitnessMatcher.appends(idAt.applyAsLong(next - 1)),
+                            WitnessMatcher.sawEnd(next - 1));
                 }
             }
             since = Math.max(since, own);
@@ -121,8 +121,9 @@ final class EndTimes {
     }
 
     private void report(long k, long next, long since, long until) {
-        Clue first = Clue.knewEnd(k, until >> 1);
-        Clue second = (since & 1) == 0 ? Clue.missed(next, since >> 1) : Clue.appendsSince(since >> 1);
+        WitnessMatcher first = WitnessMatcher.knewEnd(k, until >> 1);
+        WitnessMatcher second =
+                (since & 1) == 0 ? WitnessMatcher.missed(next, since >> 1) : WitnessMatcher.appendsSince(since >> 1);
         String began = " a call that began at " + (since >> 1) + " ns";
         String time = (until >> 1) + " ns";
         if ((since & 1) == 0) {

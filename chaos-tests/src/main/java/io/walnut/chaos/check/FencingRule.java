@@ -28,7 +28,7 @@ record FencingRule(Rules rules, List<Operation> log) {
     void check() {
         List<State> states = new ArrayList<>();
         Map<Long, Operation> fences = new HashMap<>();
-        Timeline epochs = new Timeline();
+        MonotonicCheck epochs = new MonotonicCheck();
         for (Operation operation : log) {
             long epoch = operation.get(EPOCH);
             long offset = rules.offsetOf(operation);

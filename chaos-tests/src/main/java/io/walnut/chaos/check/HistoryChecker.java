@@ -34,7 +34,7 @@ public final class HistoryChecker {
     }
 
     /** Returns the verdict. Must be called once, after the last operation. */
-    public Verdict judge() {
+    public HistoryVerdict judge() {
         Map<Anomaly, Long> counts = new EnumMap<>(Anomaly.class);
         List<Violation> violations = new ArrayList<>();
         Map<String, Long> trimmed = new TreeMap<>();
@@ -50,10 +50,10 @@ public final class HistoryChecker {
             }
         }
         take(statuses.judge(), "", counts, violations);
-        return new Verdict(operations, logs.size(), conclusive, counts, violations, trimmed, 0);
+        return new HistoryVerdict(operations, logs.size(), conclusive, counts, violations, trimmed, 0);
     }
 
-    private void take(Findings findings, String log, Map<Anomaly, Long> counts, List<Violation> violations) {
+    private void take(ViolationCollector findings, String log, Map<Anomaly, Long> counts, List<Violation> violations) {
         findings.counts().forEach((anomaly, count) -> counts.merge(anomaly, count, Long::sum));
         findings.kept().forEach(found -> {
             violations.add(found.in(log, List.of()));

@@ -30,17 +30,17 @@ public final class HistoryJudge {
      *
      * @throws io.walnut.chaos.history.HistoryFormatException if the file is not a history
      */
-    public static Verdict judge(Path file) throws IOException {
+    public static HistoryVerdict judge(Path file) throws IOException {
         HistoryChecker checker = new HistoryChecker();
         read(file, checker::add);
-        Verdict first = checker.judge();
+        HistoryVerdict first = checker.judge();
         Witnesses witnesses = checker.witnesses();
         Map<String, List<Operation>> small = small(first);
         if (!witnesses.wanted() && small.isEmpty()) {
             return first;
         }
         read(file, operation -> {
-            witnesses.look(operation);
+            witnesses.match(operation);
             List<Operation> kept = small.get(operation.call().log());
             if (kept != null && !(operation instanceof Operation.Read read && read.waited() > 0)) {
                 kept.add(operation);
@@ -57,7 +57,7 @@ public final class HistoryJudge {
         }
     }
 
-    private static Map<String, List<Operation>> small(Verdict verdict) {
+    private static Map<String, List<Operation>> small(HistoryVerdict verdict) {
         Map<String, List<Operation>> small = new TreeMap<>();
         long operations = 0;
         for (Map.Entry<String, Long> log : verdict.trimmed().entrySet()) {
@@ -69,7 +69,7 @@ public final class HistoryJudge {
         return small;
     }
 
-    private static Verdict searched(Verdict verdict, Map<String, List<Operation>> logs) {
+    private static HistoryVerdict searched(HistoryVerdict verdict, Map<String, List<Operation>> logs) {
         Map<Anomaly, Long> counts = new EnumMap<>(Anomaly.class);
         counts.putAll(verdict.counts());
         List<Violation> violations = new ArrayList<>(verdict.violations());
@@ -86,7 +86,7 @@ public final class HistoryJudge {
                 violations.add(unexplained(log.getKey(), log.getValue().size(), search));
             }
         }
-        return new Verdict(
+        return new HistoryVerdict(
                 verdict.operations(),
                 verdict.logs(),
                 verdict.conclusive(),

@@ -35,12 +35,12 @@ import java.util.Set;
  * if no order of the operations that respects real time explains the answers of a single log. Not thread-safe.
  */
 final class LogChecker {
-    private final Findings findings = new Findings();
+    private final ViolationCollector findings = new ViolationCollector();
     private final VersionOrder order = new VersionOrder(findings);
     private final EndTimes ends = new EndTimes(findings, order::idAt);
     private final StartTimes starts = new StartTimes(findings);
-    private final FinalReads finals = new FinalReads(findings);
-    private final Silences silences = new Silences(findings);
+    private final FinalReadCheck finals = new FinalReadCheck(findings);
+    private final SilentTailCheck silences = new SilentTailCheck(findings);
     private final List<Append> unknown = new ArrayList<>();
     private final List<Append> failed = new ArrayList<>();
     private final Set<String> asked = new HashSet<>(); // nodes that were asked for what they have
@@ -96,7 +96,7 @@ final class LogChecker {
         return Operation.UNKNOWN;
     }
 
-    Findings findings() {
+    ViolationCollector findings() {
         return findings;
     }
 
@@ -126,7 +126,8 @@ final class LogChecker {
         for (Run run : read.records()) {
             if (run.offset() < expected
                     || (run.offset() > expected && (!read.has(COMPACTED) || run.endOffset() > read.to()))) {
-                findings.add(HOLE, expected, "a read continued with offset " + run.offset(), Clue.itself(read));
+                findings.add(
+                        HOLE, expected, "a read continued with offset " + run.offset(), WitnessMatcher.itself(read));
             }
             order.put(run);
             expected = run.endOffset();
@@ -152,14 +153,14 @@ final class LogChecker {
                     FUTURE,
                     read.end(),
                     "a read reported that the log ends here, but returned records up to offset " + (to - 1),
-                    Clue.itself(read));
+                    WitnessMatcher.itself(read));
         }
         if (read.start() > read.from()) {
             findings.add(
                     TRIM_UNDONE,
                     read.from(),
                     "a read reported that the log begins at " + read.start() + ", but returned this earlier record",
-                    Clue.itself(read));
+                    WitnessMatcher.itself(read));
         }
     }
 
@@ -214,14 +215,14 @@ final class LogChecker {
                             trim.start(),
                             "a trim before offset " + trim.before()
                                     + " succeeded, but reported that the log begins here",
-                            Clue.itself(trim));
+                            WitnessMatcher.itself(trim));
                 }
             }
         }
     }
 
     /** Checks everything. Must be called once, after the last operation. */
-    Findings judge() {
+    ViolationCollector judge() {
         finals.join(starts);
         unknown.forEach(this::judgeUnknown);
         failed.forEach(this::judgeFailed);
@@ -239,7 +240,7 @@ final class LogChecker {
                         finals.end(),
                         "the log ends here after the run, but " + (end - finals.end())
                                 + " later records had been acknowledged or read",
-                        Clue.knewEnd(finals.end() + 1),
+                        WitnessMatcher.knewEnd(finals.end() + 1),
                         finals.longest());
             }
         }
@@ -288,8 +289,8 @@ final class LogChecker {
                         TORN_BATCH,
                         offset,
                         "record " + Ids.text(append.firstId() + i) + " is not next to the others of its batch",
-                        Clue.itself(append),
-                        Clue.saw(offset, append.firstId() + i));
+                        WitnessMatcher.itself(append),
+                        WitnessMatcher.saw(offset, append.firstId() + i));
             }
         }
         unseen += append.count() - there;
@@ -303,7 +304,7 @@ final class LogChecker {
                     Math.max(base, 0),
                     "only " + there + " of the " + append.count() + " records of the batch that begins with "
                             + Ids.text(append.firstId()) + " are there",
-                    Clue.itself(append),
+                    WitnessMatcher.itself(append),
                     finals.longest());
         }
     }
@@ -317,8 +318,8 @@ final class LogChecker {
                         offset,
                         "record " + Ids.text(append.firstId() + i) + " is here, but its append was reported as failed: "
                                 + append.call().error(),
-                        Clue.itself(append),
-                        Clue.saw(offset, append.firstId() + i));
+                        WitnessMatcher.itself(append),
+                        WitnessMatcher.saw(offset, append.firstId() + i));
             }
         }
     }

@@ -20,7 +20,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Judges the promises that go beyond a plain log, after {@link LogChecker} has found out which record is where. Keeps all commands,
+ * Judges the guarantees that go beyond a plain log, after {@link LogChecker} has found out which record is where. Keeps all commands,
  * and all other operations with facts, in memory. Not thread-safe.
  */
 final class Rules {
@@ -119,11 +119,11 @@ final class Rules {
                         anomaly,
                         Math.max(0, offset),
                         text,
-                        Stream.of(witnesses).map(Clue::itself).toArray(Clue[]::new));
+                        Stream.of(witnesses).map(WitnessMatcher::itself).toArray(WitnessMatcher[]::new));
     }
 
     /** Reports the contradictions of a timeline. */
-    void report(Anomaly anomaly, String what, Timeline timeline) {
+    void report(Anomaly anomaly, String what, MonotonicCheck timeline) {
         timeline.check((before, after) -> report(
                 anomaly,
                 Math.max(offsetOf(after), after.get(END)),

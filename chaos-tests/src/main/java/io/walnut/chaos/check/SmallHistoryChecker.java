@@ -85,7 +85,7 @@ final class SmallHistoryChecker {
      * {@code done} only contains the unseen appends. The other appends can be told from the log, and trims up to its start no
      * longer matter.
      */
-    private record Tried(BitSet done, LogModel.State state) {}
+    private record Tried(BitSet done, SequentialLog.State state) {}
 
     /** The result of a search. */
     enum Answer {
@@ -118,7 +118,7 @@ final class SmallHistoryChecker {
     static Search search(List<Operation> operations, long states) {
         Map<Long, Long> seen = seen(operations);
         Entry head = entries(operations, Set.copyOf(seen.values()));
-        LogModel log = new LogModel(seen, toldEnds(operations));
+        SequentialLog log = new SequentialLog(seen, toldEnds(operations));
         BitSet done = new BitSet();
         Set<Tried> tried = new HashSet<>();
         Deque<Entry> order = new ArrayDeque<>();
@@ -169,7 +169,7 @@ final class SmallHistoryChecker {
     }
 
     /** Undoes the last change and all observations after it. Returns the change, or null if there was none. */
-    private static @Nullable Entry takeBack(Deque<Entry> order, LogModel log, BitSet done) {
+    private static @Nullable Entry takeBack(Deque<Entry> order, SequentialLog log, BitSet done) {
         while (!order.isEmpty()) {
             Entry last = order.pop();
             done.clear(last.id);
@@ -193,7 +193,7 @@ final class SmallHistoryChecker {
      * Returns whether an optional operation need not be tried: a trim below the start, or an unseen append if an earlier one of
      * the same length is still available.
      */
-    private static boolean changesNothing(Entry entry, Entry head, LogModel log) {
+    private static boolean changesNothing(Entry entry, Entry head, SequentialLog log) {
         if (entry.operation instanceof Trim trim) {
             return log.changesNothing(trim);
         }

@@ -15,12 +15,12 @@ final class StartTimes {
     private static final long AT_ANY_TIME = Long.MIN_VALUE;
     private static final long NEVER = Long.MAX_VALUE;
 
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final NavigableMap<Long, Long> invoked = new TreeMap<>(); // earliest trim before this offset
     private final NavigableMap<Long, Long> notBefore = new TreeMap<>();
     private final NavigableMap<Long, Long> notAfter = new TreeMap<>();
 
-    StartTimes(Findings findings) {
+    StartTimes(ViolationCollector findings) {
         this.findings = findings;
     }
 
@@ -74,8 +74,8 @@ final class StartTimes {
                                 + (wanted == NEVER
                                         ? "nobody trimmed it"
                                         : "the first trim up to here began at " + wanted + " ns"),
-                        Clue.knewStart(start, until),
-                        Clue.trimsSince(wanted));
+                        WitnessMatcher.knewStart(start, until),
+                        WitnessMatcher.trimsSince(wanted));
             }
             if (since > until) {
                 findings.add(
@@ -83,8 +83,8 @@ final class StartTimes {
                         start,
                         "the log began here at " + until + " ns, but a call that began at " + since
                                 + " ns saw earlier records",
-                        Clue.knewStart(start, until),
-                        Clue.sawBelow(start, since));
+                        WitnessMatcher.knewStart(start, until),
+                        WitnessMatcher.sawBelow(start, since));
                 since = AT_ANY_TIME;
             }
         }

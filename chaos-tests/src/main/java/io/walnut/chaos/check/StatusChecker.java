@@ -18,7 +18,7 @@ import java.util.function.ToLongFunction;
 final class StatusChecker {
     private record Life(String node, long started) {}
 
-    private final Findings findings = new Findings();
+    private final ViolationCollector findings = new ViolationCollector();
     private final Map<Long, Status> leaders = new HashMap<>(); // by term
     private final Map<Life, List<Status>> lives = new HashMap<>();
 
@@ -36,14 +36,14 @@ final class StatusChecker {
                         TWO_LEADERS,
                         status.term(),
                         "node " + other.node() + " and node " + status.node() + " both led in term " + status.term(),
-                        Clue.itself(other),
-                        Clue.itself(status));
+                        WitnessMatcher.itself(other),
+                        WitnessMatcher.itself(status));
             }
         }
     }
 
     /** Checks everything. Must be called once, after the last status. */
-    Findings judge() {
+    ViolationCollector judge() {
         lives.values().forEach(this::judge);
         return findings;
     }
@@ -54,7 +54,7 @@ final class StatusChecker {
     }
 
     private void neverDecreases(String what, List<Status> life, ToLongFunction<Status> number) {
-        Timeline timeline = new Timeline();
+        MonotonicCheck timeline = new MonotonicCheck();
         life.forEach(status -> timeline.saw(status, number.applyAsLong(status)));
         timeline.check((before, after) -> {
             long to = number.applyAsLong((Status) after);
@@ -63,8 +63,8 @@ final class StatusChecker {
                     to,
                     what + " of node " + life.getFirst().node() + " went back from "
                             + number.applyAsLong((Status) before) + " to " + to + " without a restart",
-                    Clue.itself(before),
-                    Clue.itself(after));
+                    WitnessMatcher.itself(before),
+                    WitnessMatcher.itself(after));
         });
     }
 }

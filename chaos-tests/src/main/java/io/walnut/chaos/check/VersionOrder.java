@@ -20,14 +20,14 @@ import java.util.List;
 final class VersionOrder {
     private static final long NONE = -2;
 
-    private final Findings findings;
+    private final ViolationCollector findings;
     private final Longs ids = new Longs(NONE);
     private final List<Longs> offsets = new ArrayList<>(); // by client and sequence number
     private final List<BitSet> invoked = new ArrayList<>(); // by client: sequence numbers that it tried to append
     private final BitSet ordered = new BitSet(); // clients that were promised the order of their batches
     private long end;
 
-    VersionOrder(Findings findings) {
+    VersionOrder(ViolationCollector findings) {
         this.findings = findings;
     }
 
@@ -49,7 +49,8 @@ final class VersionOrder {
     /** Adds that an answer has these records at these offsets. */
     void put(long offset, long firstId, int count) {
         if (firstId == Ids.ALTERED) {
-            findings.add(ALTERED, offset, "no client wrote the bytes of this record", Clue.saw(offset, firstId));
+            findings.add(
+                    ALTERED, offset, "no client wrote the bytes of this record", WitnessMatcher.saw(offset, firstId));
             end = Math.max(end, offset + 1);
             return;
         }
@@ -68,8 +69,8 @@ final class VersionOrder {
                     DIVERGENT,
                     offset,
                     "both record " + Ids.text(known) + " and record " + Ids.text(id) + " were seen here",
-                    Clue.saw(offset, known),
-                    Clue.saw(offset, id));
+                    WitnessMatcher.saw(offset, known),
+                    WitnessMatcher.saw(offset, id));
         }
         long place = places.setIfAbsent(sequence, offset);
         if (place != offset) {
@@ -77,8 +78,8 @@ final class VersionOrder {
                     DUPLICATE,
                     offset,
                     "record " + Ids.text(id) + " is here and also at offset " + place,
-                    Clue.saw(place, id),
-                    Clue.saw(offset, id));
+                    WitnessMatcher.saw(place, id),
+                    WitnessMatcher.saw(offset, id));
         }
     }
 
@@ -123,7 +124,7 @@ final class VersionOrder {
         for (long offset = 0; offset < end; offset++) {
             long id = ids.get(offset);
             if (id != NONE && !isInvoked(id)) {
-                findings.add(PHANTOM, offset, "nobody appended record " + Ids.text(id), Clue.saw(offset, id));
+                findings.add(PHANTOM, offset, "nobody appended record " + Ids.text(id), WitnessMatcher.saw(offset, id));
             }
         }
     }
@@ -159,16 +160,16 @@ final class VersionOrder {
                         offset,
                         "record " + Ids.text(id) + " is here, but its client appended it after " + Ids.text(before)
                                 + ", which is at offset " + (to - 1),
-                        Clue.saw(to - 1, before),
-                        Clue.saw(offset, id));
+                        WitnessMatcher.saw(to - 1, before),
+                        WitnessMatcher.saw(offset, id));
             } else if (missing != NONE && to >= complete) {
                 findings.add(
                         SKIPPED,
                         offset,
                         "record " + Ids.text(id) + " is here, but " + Ids.text(Ids.of(client, missing))
                                 + ", which its client appended before it, is missing",
-                        Clue.appends(Ids.of(client, missing)),
-                        Clue.saw(offset, id));
+                        WitnessMatcher.appends(Ids.of(client, missing)),
+                        WitnessMatcher.saw(offset, id));
             }
             if (offset >= to) {
                 last = sequence;

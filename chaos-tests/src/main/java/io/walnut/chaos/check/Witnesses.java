@@ -10,26 +10,27 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds, for each violation that is kept, the operations whose answers contradict each other. The first pass over the history
- * does not keep operations in memory, so this needs a second pass, and recognises them by their clues. Not thread-safe.
+ * does not keep operations in memory, so this needs a second pass, and recognises them by their matchers. Not thread-safe.
  */
 final class Witnesses {
     private static final class Case {
         private final String log;
-        private final Findings.Finding finding;
+        private final ViolationCollector.Finding finding;
         private final @Nullable Operation[] found;
 
-        private Case(String log, Findings.Finding finding) {
+        private Case(String log, ViolationCollector.Finding finding) {
             this.log = log;
             this.finding = finding;
-            this.found = new Operation[finding.clues().size()];
+            this.found = new Operation[finding.matchers().size()];
             for (int i = 0; i < found.length; i++) {
-                found[i] = finding.clues().get(i) instanceof Clue.Known(Operation witness) ? witness : null;
+                found[i] =
+                        finding.matchers().get(i) instanceof WitnessMatcher.Known(Operation witness) ? witness : null;
             }
         }
 
-        private void look(Operation operation) {
+        private void match(Operation operation) {
             for (int i = 0; i < found.length; i++) {
-                if (found[i] == null && finding.clues().get(i).fits(operation)) {
+                if (found[i] == null && finding.matchers().get(i).matches(operation)) {
                     found[i] = operation;
                 }
             }
@@ -49,7 +50,7 @@ final class Witnesses {
     private final List<Case> cases = new ArrayList<>();
     private final Map<String, List<Case>> byLog = new HashMap<>();
 
-    void lookFor(String log, Findings.Finding finding) {
+    void lookFor(String log, ViolationCollector.Finding finding) {
         Case open = new Case(log, finding);
         cases.add(open);
         byLog.computeIfAbsent(log, name -> new ArrayList<>()).add(open);
@@ -60,9 +61,9 @@ final class Witnesses {
     }
 
     /** Must be called with all operations of the history, in any order. */
-    void look(Operation operation) {
+    void match(Operation operation) {
         for (Case open : Objects.requireNonNullElse(byLog.get(operation.call().log()), List.<Case>of())) {
-            open.look(operation);
+            open.match(operation);
         }
     }
 

@@ -6,7 +6,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code walnut chaos ...}: tests from outside whether a cluster keeps its promises. */
+/** {@code walnut chaos ...}: tests from outside whether a cluster keeps its guarantees. */
 @Command(
         name = "chaos",
         mixinStandardHelpOptions = true,

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.chaos.check.HistoryJudge;
-import io.walnut.chaos.check.Verdict;
+import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.check.Violation;
 import io.walnut.chaos.history.HistoryWriter;
 import io.walnut.chaos.history.Operation;
@@ -51,7 +51,7 @@ final class CheckCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         HistoryFiles.checkRereadable(file);
-        Verdict verdict;
+        HistoryVerdict verdict;
         try {
             verdict = HistoryJudge.judge(file);
         } catch (OutOfMemoryError e) {
@@ -74,7 +74,7 @@ final class CheckCommand implements Callable<Integer> {
         return broken ? ExitCode.DAMAGED : good ? ExitCode.OK : ExitCode.OUTCOME_UNKNOWN;
     }
 
-    static void print(Verdict verdict, PrintWriter out) {
+    static void print(HistoryVerdict verdict, PrintWriter out) {
         out.printf(Locale.ROOT, "%,d operations on %,d logs%n", verdict.operations(), verdict.logs());
         verdict.violations().forEach(out::println);
         verdict.counts().forEach((anomaly, count) -> out.printf(Locale.ROOT, "%s: %,d%n", anomaly, count));
@@ -99,7 +99,7 @@ final class CheckCommand implements Callable<Integer> {
                                 + " so lost records may have gone unnoticed");
     }
 
-    static Map<String, Object> fields(Verdict verdict) {
+    static Map<String, Object> fields(HistoryVerdict verdict) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("operations", verdict.operations());
         fields.put("logs", verdict.logs());

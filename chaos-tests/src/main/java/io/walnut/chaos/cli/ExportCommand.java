@@ -1,7 +1,7 @@
 package io.walnut.chaos.cli;
 
+import io.walnut.chaos.export.ExportFormat;
 import io.walnut.chaos.export.Exports;
-import io.walnut.chaos.export.Form;
 import io.walnut.cli.output.ExitCode;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,7 +56,7 @@ final class ExportCommand implements Callable<Integer> {
         if (limit != null && limit < 1) {
             throw new ParameterException(spec.commandLine(), "--limit is " + limit + "; expected 1 or more");
         }
-        List<Form> chosen;
+        List<ExportFormat> chosen;
         try {
             chosen = forms.isEmpty() ? Exports.all() : Exports.named(forms);
         } catch (IllegalArgumentException e) {

@@ -1,11 +1,11 @@
 package io.walnut.chaos.cli;
 
-import io.walnut.chaos.cluster.Backend;
-import io.walnut.chaos.cluster.Outline;
+import io.walnut.chaos.cluster.ClusterBackend;
+import io.walnut.chaos.cluster.ClusterStub;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.chaos.run.Backends;
+import io.walnut.chaos.run.ClusterBackends;
 import io.walnut.chaos.run.RunOptions;
 import io.walnut.chaos.workload.Workload;
 import io.walnut.chaos.workload.Workloads;
@@ -52,7 +52,7 @@ final class ListCommand implements Callable<Integer> {
 
     private static void print(PrintWriter out) {
         out.println("backends (--backend):");
-        for (Backend backend : Backends.all()) {
+        for (ClusterBackend backend : ClusterBackends.all()) {
             out.printf("  %-12s %s%n", backend.name(), backend.text());
             backend.missing().ifPresent(what -> out.printf("  %-12s NOT HERE: %s%n", "", what));
         }
@@ -92,9 +92,9 @@ final class ListCommand implements Callable<Integer> {
     }
 
     private static List<String> backends(Fault fault, int nodes) {
-        return Backends.all().stream()
-                .filter(backend -> fault.possible(new Outline(backend, nodes)))
-                .map(Backend::name)
+        return ClusterBackends.all().stream()
+                .filter(backend -> fault.possible(new ClusterStub(backend, nodes)))
+                .map(ClusterBackend::name)
                 .toList();
     }
 
@@ -106,7 +106,7 @@ final class ListCommand implements Callable<Integer> {
 
     private static Map<String, Object> fields() {
         List<Map<String, Object>> backends = new ArrayList<>();
-        for (Backend backend : Backends.all()) {
+        for (ClusterBackend backend : ClusterBackends.all()) {
             Map<String, Object> fields = named(backend.name(), backend.text());
             fields.put("missing", backend.missing().orElse(""));
             backends.add(fields);

@@ -3,7 +3,7 @@ package io.walnut.chaos.cli;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.walnut.chaos.check.Verdict;
+import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.run.RunDirectory;
 import io.walnut.chaos.run.RunOptions;
 import io.walnut.cli.options.OutputOption;
@@ -35,7 +35,7 @@ import picocli.CommandLine.Spec;
             "Reports whether the verdict is the same. The exit codes are those of 'run'."
         })
 final class ReplayCommand implements Callable<Integer> {
-    private static final String BROKEN_PROMISE = "promise not kept";
+    private static final String EXCEEDED_BOUND = "promise not kept";
 
     @Parameters(paramLabel = "DIR", description = "Directory that 'run' has written.")
     Path directory;
@@ -104,7 +104,7 @@ final class ReplayCommand implements Callable<Integer> {
         Set<String> kinds = new TreeSet<>();
         verdict.path("anomalies").fieldNames().forEachRemaining(kinds::add);
         if (!results.at("/liveness/broken_promises").isEmpty()) {
-            kinds.add(BROKEN_PROMISE);
+            kinds.add(EXCEEDED_BOUND);
         }
         return text(
                 kinds,
@@ -113,11 +113,11 @@ final class ReplayCommand implements Callable<Integer> {
     }
 
     private static String verdict(Runner.Ran ran) {
-        Verdict verdict = ran.result().verdict();
+        HistoryVerdict verdict = ran.result().verdict();
         Set<String> kinds = new TreeSet<>();
         verdict.counts().keySet().forEach(kind -> kinds.add(kind.name()));
-        if (!ran.result().brokenPromises().isEmpty()) {
-            kinds.add(BROKEN_PROMISE);
+        if (!ran.result().exceededBounds().isEmpty()) {
+            kinds.add(EXCEEDED_BOUND);
         }
         return text(kinds, verdict.conclusive() && ran.result().brokenOff().isEmpty());
     }

@@ -27,7 +27,7 @@ final class RunOutput {
         injected(result).forEach((fault, times) -> to.printf(Locale.ROOT, "fault %s: %,d times%n", fault, times));
         result.skipped().forEach(fault -> to.println("fault " + fault + ": NOT RUN, not possible on this cluster"));
         result.damages().forEach(line -> to.println("damage that no fault explains: " + line));
-        result.brokenPromises().forEach(line -> to.println("promise not kept: " + line));
+        result.exceededBounds().forEach(line -> to.println("promise not kept: " + line));
         result.absent().stream()
                 .filter(name -> result.skipped().stream().noneMatch(fault -> Faults.isNamed(fault, name)))
                 .forEach(name -> to.println("fault " + name + ": NOT RUN, it was not drawn; run for longer"));
@@ -52,7 +52,7 @@ final class RunOutput {
         fields.put("skipped", result.skipped());
         fields.put("absent", result.absent());
         fields.put("damages", result.damages());
-        fields.put("broken_promises", result.brokenPromises());
+        fields.put("broken_promises", result.exceededBounds());
         fields.put("impossible", ran.impossible());
         fields.put("broken_off", result.brokenOff());
         fields.putAll(CheckCommand.fields(result.verdict()));

@@ -1,15 +1,15 @@
 package io.walnut.chaos.cli;
 
-import io.walnut.chaos.cluster.Backend;
 import io.walnut.chaos.cluster.Cluster;
+import io.walnut.chaos.cluster.ClusterBackend;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
 import io.walnut.chaos.report.RunReport;
-import io.walnut.chaos.run.Backends;
-import io.walnut.chaos.run.Build;
 import io.walnut.chaos.run.ChaosRun;
+import io.walnut.chaos.run.ClusterBackends;
 import io.walnut.chaos.run.RunDirectory;
 import io.walnut.chaos.run.RunOptions;
+import io.walnut.chaos.run.TestedBuild;
 import io.walnut.chaos.scorecard.RunLine;
 import io.walnut.chaos.workload.Pace;
 import io.walnut.chaos.workload.Workload;
@@ -39,7 +39,7 @@ final class Runner {
      */
     record Ran(RunOptions options, ChaosRun.Result result, RunDirectory directory, List<String> impossible) {}
 
-    private final Backend backend;
+    private final ClusterBackend backend;
     private final Workload workload;
     private final List<Fault> faults;
     private final RunOptions options;
@@ -55,7 +55,7 @@ final class Runner {
     Runner(RunOptions options, @Nullable Path ledger) {
         this.options = options;
         this.ledger = ledger;
-        this.backend = Backends.named(options.backend());
+        this.backend = ClusterBackends.named(options.backend());
         this.workload = Workloads.named(options.workload());
         this.faults = Faults.named(options.faults());
         backend.missing().ifPresent(what -> {
@@ -102,7 +102,7 @@ final class Runner {
             return running.call();
         } catch (Exception e) {
             if (ledger != null) {
-                RunLine.addFailed(options.fields(), started, Build.commit(), e.toString(), ledger);
+                RunLine.addFailed(options.fields(), started, TestedBuild.commit(), e.toString(), ledger);
             }
             throw new IOException(e.getMessage() + "; the files of the run are in " + directory.path(), e);
         }
@@ -116,7 +116,7 @@ final class Runner {
                     .filter(fault -> possible.contains(fault) || isMissed(fault, possible))
                     .toList();
             RunOptions of = options.among(names(chosen));
-            directory.writeRepro(of, program(), Build.version() + ", commit " + Build.commit());
+            directory.writeRepro(of, program(), TestedBuild.version() + ", commit " + TestedBuild.commit());
             Pace pace = options.rate() == null ? Pace.pausing(PAUSE) : Pace.of(options.rate());
             ChaosRun run = new ChaosRun(
                     cluster,

@@ -32,7 +32,7 @@ import org.testcontainers.utility.DockerImageName;
 public final class ContainerCluster extends IsolatedCluster implements Processes, DataFiles, Outputs {
     public static final String KIND = "container";
 
-    /** Docker label of all containers and networks of the harness; its value is the cluster's {@link Mark}. */
+    /** Docker label of all containers and networks of the harness; its value is the cluster's {@link ResourcePrefix}. */
     private static final String LABEL = "walnut.chaos";
 
     /** User and group id of the image's user. */
@@ -44,7 +44,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
     private static final long PROBE_EVERY_MS = 100;
 
     /** Creates clusters of this kind. */
-    public static final class Kind implements Backend {
+    public static final class Kind implements ClusterBackend {
         @Override
         public String name() {
             return KIND;
@@ -71,8 +71,8 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
         @Override
         public Cluster create(Path directory, int nodes, long seed) throws IOException {
             ContainerImage.build();
-            removeContainers(Mark::orphan);
-            Leftovers.remove(Mark::orphan);
+            removeContainers(ResourcePrefix::orphan);
+            ResourceCleanup.remove(ResourcePrefix::orphan);
             return new ContainerCluster(directory.toAbsolutePath().normalize(), nodes, seed);
         }
     }
@@ -84,7 +84,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
 
     private ContainerCluster(Path directory, int size, long seed) throws IOException {
         try {
-            this.subnet = Subnet.create(mark);
+            this.subnet = Subnet.create(prefix);
             links.add(CLIENTS, subnet.prefix() + "1");
             List<String> ids = ids(size);
             String peers = IntStream.range(0, size)
@@ -115,11 +115,11 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
          * Creates a network with an address range chosen here, because Docker assigns fixed addresses only in such networks. If
          * the range is in use, another one is tried.
          */
-        static Subnet create(Mark mark) {
+        static Subnet create(ResourcePrefix owner) {
             for (int attempt = 1; ; attempt++) {
                 String prefix = "172.31." + ThreadLocalRandom.current().nextInt(256) + ".";
                 org.testcontainers.containers.Network network = org.testcontainers.containers.Network.builder()
-                        .createNetworkCmdModifier(command -> command.withLabels(Map.of(LABEL, mark.name()))
+                        .createNetworkCmdModifier(command -> command.withLabels(Map.of(LABEL, owner.name()))
                                 .withIpam(new Ipam().withConfig(new Ipam.Config().withSubnet(prefix + "0/24"))))
                         .build();
                 try {
@@ -142,13 +142,13 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
             String id, String address, String peers, Path disk, Path clock, int size, long seed) {
         GenericContainer<?> container = new GenericContainer<>(DockerImageName.parse(ContainerImage.NAME))
                 .withNetwork(subnet.network())
-                .withLabels(Map.of(LABEL, mark.name()))
+                .withLabels(Map.of(LABEL, prefix.name()))
                 .withFileSystemBind(disk.toString(), HOME, BindMode.READ_WRITE)
-                .withCreateContainerCmdModifier(command -> command.withName(mark.name() + "-" + id)
+                .withCreateContainerCmdModifier(command -> command.withName(prefix.name() + "-" + id)
                         .withIpv4Address(address)
                         .withHostName(id))
                 .withEnv("WALNUT_NODE_ID", id)
-                .withEnv("WALNUT_CLUSTER_ID", mark.name())
+                .withEnv("WALNUT_CLUSTER_ID", prefix.name())
                 .withEnv("WALNUT_PEERS", peers)
                 .waitingFor(new AbstractWaitStrategy() {
                     @Override
@@ -293,18 +293,18 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
 
     @Override
     void remove() throws IOException {
-        removeContainers(mark::has);
+        removeContainers(prefix::has);
         super.remove();
     }
 
-    /** Removes the containers and networks of all clusters whose mark is accepted. */
-    private static void removeContainers(Predicate<String> marks) {
+    /** Removes the containers and networks of all clusters whose prefix is accepted. */
+    private static void removeContainers(Predicate<String> prefixes) {
         DockerClient docker = DockerClientFactory.instance().client();
         for (Container container : docker.listContainersCmd()
                 .withShowAll(true)
                 .withLabelFilter(List.of(LABEL))
                 .exec()) {
-            if (marks.test(container.getLabels().getOrDefault(LABEL, ""))) {
+            if (prefixes.test(container.getLabels().getOrDefault(LABEL, ""))) {
                 docker.removeContainerCmd(container.getId())
                         .withForce(true)
                         .withRemoveVolumes(true)
@@ -313,7 +313,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
         }
         for (com.github.dockerjava.api.model.Network network :
                 docker.listNetworksCmd().exec()) {
-            if (marks.test(network.getLabels().getOrDefault(LABEL, ""))) {
+            if (prefixes.test(network.getLabels().getOrDefault(LABEL, ""))) {
                 docker.removeNetworkCmd(network.getId()).exec();
             }
         }

@@ -12,14 +12,14 @@ import java.util.stream.IntStream;
 /**
  * A cluster whose nodes each have a network address and a disk of their own on this machine.
  *
- * <p>Everything that it takes from the machine has a name that begins with its {@link Mark}, and is removed by {@link #close()},
+ * <p>Everything that it takes from the machine has a name that begins with its {@link ResourcePrefix}, and is removed by {@link #close()},
  * when a constructor fails, and when the harness exits. If the harness is killed, the next cluster of any harness removes it.
  */
 abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits ContainerCluster, NamespaceCluster {
     static final int CLIENT_PORT = 7420;
     static final int PEER_PORT = 7421;
 
-    final Mark mark = Mark.take();
+    final ResourcePrefix prefix = ResourcePrefix.acquire();
     final LinkRules links = new LinkRules();
     private final Map<String, LoopDisk> disks = new LinkedHashMap<>();
     private final Thread onExit = new Thread(this::removeOnExit);
@@ -37,7 +37,7 @@ abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits
     Path makeDisk(String id, Path home) throws IOException {
         LoopDisk disk = LoopDisk.make(
                 LoopDisk.FILE_SYSTEMS.get(disks.size() % LoopDisk.FILE_SYSTEMS.size()),
-                home.resolve(mark.name() + "-" + id + ".img"),
+                home.resolve(prefix.name() + "-" + id + ".img"),
                 home.resolve("disk"));
         disks.put(id, disk);
         return disk.directory();
@@ -167,8 +167,8 @@ abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits
 
     /** Kills what still runs and removes everything that the cluster has taken from the machine; disk images stay. */
     void remove() throws IOException {
-        Leftovers.remove(mark::has);
-        Mark.giveBack(mark);
+        ResourceCleanup.remove(prefix::has);
+        ResourcePrefix.release(prefix);
     }
 
     /** Runs when the harness is terminated in the middle of a run. */

@@ -42,7 +42,7 @@ public final class NamespaceCluster extends IsolatedCluster {
     }
 
     /** Creates clusters of this kind. */
-    public static final class Kind implements Backend {
+    public static final class Kind implements ClusterBackend {
         /** Required programs, each with the Debian package that contains it. */
         private static final Map<String, String> PROGRAMS = new LinkedHashMap<>();
 
@@ -113,7 +113,7 @@ public final class NamespaceCluster extends IsolatedCluster {
     private NamespaceCluster(Path directory, int size, long seed) throws IOException {
         try {
             List<String> ids = ids(size);
-            this.namespaces = Namespaces.make(mark, ids);
+            this.namespaces = Namespaces.make(prefix, ids);
             List<NodeLayout> layouts = new ArrayList<>();
             Map<String, String> addresses = new LinkedHashMap<>();
             for (int i = 0; i < size; i++) {
@@ -142,7 +142,7 @@ public final class NamespaceCluster extends IsolatedCluster {
      * @param directory absent or empty
      */
     static NamespaceCluster create(Path directory, int size, long seed) throws IOException {
-        Leftovers.remove(Mark::orphan);
+        ResourceCleanup.remove(ResourcePrefix::orphan);
         return new NamespaceCluster(directory.toAbsolutePath().normalize(), size, seed);
     }
 

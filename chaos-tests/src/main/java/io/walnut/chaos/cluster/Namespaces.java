@@ -12,8 +12,8 @@ import java.util.stream.Stream;
  * reach the nodes. Needs root.
  *
  * <pre>
- *   this machine         MARK-hub            MARK-n1
- *   MARK .254  --------  host  ) bridge
+ *   this machine         NAME-hub            NAME-n1
+ *   NAME .254  --------  host  ) bridge
  *                        n1    )  ---------  eth0 .1
  * </pre>
  *
@@ -26,17 +26,17 @@ final class Namespaces {
 
     private static final int NETWORKS = 512;
 
-    private final Mark mark;
+    private final ResourcePrefix prefix;
     private final String network;
 
-    private Namespaces(Mark mark, String network) {
-        this.mark = mark;
+    private Namespaces(ResourcePrefix prefix, String network) {
+        this.prefix = prefix;
         this.network = network;
     }
 
-    /** Creates and connects the namespaces. If this fails, the caller removes what was created, with {@link Leftovers}. */
-    static Namespaces make(Mark mark, List<String> nodes) throws IOException {
-        Namespaces made = new Namespaces(mark, freeNetwork());
+    /** Creates and connects the namespaces. If this fails, the caller removes what was created, with {@link ResourceCleanup}. */
+    static Namespaces make(ResourcePrefix prefix, List<String> nodes) throws IOException {
+        Namespaces made = new Namespaces(prefix, freeNetwork());
         StringBuilder machine = new StringBuilder("netns add " + made.hub() + "\n");
         StringBuilder hub = new StringBuilder("""
                 link add bridge type bridge
@@ -44,14 +44,14 @@ final class Namespaces {
                 link set host up
                 link set bridge up
                 """);
-        machine.append("link add %s type veth peer name host netns %s%n".formatted(mark.name(), made.hub()));
+        machine.append("link add %s type veth peer name host netns %s%n".formatted(prefix.name(), made.hub()));
         for (String node : nodes) {
             machine.append("netns add %s%n".formatted(made.namespace(node)));
             machine.append("link add %s netns %s type veth peer name eth0 netns %s%n"
                     .formatted(node, made.hub(), made.namespace(node)));
             hub.append("link set %s master bridge%nlink set %s up%n".formatted(node, node));
         }
-        batch(List.of("ip"), machine + up(mark.name(), made.clients()));
+        batch(List.of("ip"), machine + up(prefix.name(), made.clients()));
         batch(List.of("ip", "-n", made.hub()), hub.toString());
         for (int i = 0; i < nodes.size(); i++) {
             batch(List.of("ip", "-n", made.namespace(nodes.get(i))), "link set lo up\n" + up("eth0", made.address(i)));
@@ -96,7 +96,7 @@ final class Namespaces {
     }
 
     private String namespace(String node) {
-        return mark.name() + "-" + node;
+        return prefix.name() + "-" + node;
     }
 
     /** Returns the address of the node at this index of the list. */

@@ -28,7 +28,7 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
     }
 
     /** Creates clusters of this kind. */
-    public static final class Kind implements Backend {
+    public static final class Kind implements ClusterBackend {
         @Override
         public String name() {
             return KIND;

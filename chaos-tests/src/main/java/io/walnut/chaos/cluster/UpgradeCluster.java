@@ -23,7 +23,7 @@ public final class UpgradeCluster implements Cluster, Versions {
             Set.of(Versions.class, Processes.class, Restarts.class, Outputs.class);
 
     /** Creates clusters of this kind. */
-    public static final class Kind implements Backend {
+    public static final class Kind implements ClusterBackend {
         @Override
         public String name() {
             return KIND;

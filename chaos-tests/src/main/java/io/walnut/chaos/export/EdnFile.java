@@ -12,7 +12,7 @@ import java.util.Locale;
 /** Writes a Jepsen history: one map per line for each event, {@code {:index :time :process :type :f :value}}. */
 final class EdnFile {
     /** Writes a format that consists of one such file. */
-    interface Writer extends Form.Writer {
+    interface Writer extends ExportFormat.Writer {
         EdnFile file();
 
         @Override

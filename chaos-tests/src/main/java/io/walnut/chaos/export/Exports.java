@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Lists all formats, and writes a history in some of them. */
 public final class Exports {
-    private static final List<Form> ALL =
+    private static final List<ExportFormat> ALL =
             List.of(HistoryEdn.FORM, ListAppendEdn.FORM, KafkaEdn.FORM, S2Jsonl.FORM, PorcupineJson.FORM);
 
     /**
@@ -29,7 +29,7 @@ public final class Exports {
      * @param operations number of operations that were exported
      * @param of number of operations in the history
      */
-    public record Written(Form form, List<Path> files, long operations, long of) {
+    public record Written(ExportFormat form, List<Path> files, long operations, long of) {
         public Written {
             files = List.copyOf(files);
         }
@@ -42,7 +42,7 @@ public final class Exports {
 
     private Exports() {}
 
-    public static List<Form> all() {
+    public static List<ExportFormat> all() {
         return ALL;
     }
 
@@ -51,14 +51,14 @@ public final class Exports {
      *
      * @throws IllegalArgumentException if there is no format with one of the names
      */
-    public static List<Form> named(List<String> names) {
-        List<Form> found = new ArrayList<>();
+    public static List<ExportFormat> named(List<String> names) {
+        List<ExportFormat> found = new ArrayList<>();
         for (String name : names) {
             found.add(ALL.stream()
                     .filter(form -> form.name().equals(name))
                     .findFirst()
                     .orElseThrow(() -> new IllegalArgumentException("no format '" + name + "'; there are "
-                            + ALL.stream().map(Form::name).toList())));
+                            + ALL.stream().map(ExportFormat::name).toList())));
         }
         return found;
     }
@@ -68,7 +68,7 @@ public final class Exports {
      *
      * @param limit largest number of operations to export; null for the limit of each format
      */
-    public static List<Written> write(Path history, Path directory, List<Form> forms, @Nullable Long limit)
+    public static List<Written> write(Path history, Path directory, List<ExportFormat> forms, @Nullable Long limit)
             throws IOException {
         Path temporary = Files.createTempDirectory(directory, ".export-");
         try {
@@ -99,11 +99,11 @@ public final class Exports {
         }
     }
 
-    private static List<Written> writeInto(Path history, Path directory, List<Form> forms, @Nullable Long limit)
+    private static List<Written> writeInto(Path history, Path directory, List<ExportFormat> forms, @Nullable Long limit)
             throws IOException {
         List<Cut> cuts = new ArrayList<>();
         try (Closer writers = Closer.create()) {
-            for (Form form : forms) {
+            for (ExportFormat form : forms) {
                 cuts.add(new Cut(form, writers.register(form.open(directory)), limit == null ? form.limit() : limit));
             }
             long operations = Events.play(history, new All(cuts));
@@ -131,14 +131,14 @@ public final class Exports {
 
     /** Passes on a limited number of operations and nothing after that, not even the returns of calls in progress. */
     private static final class Cut implements Events.Listener {
-        private final Form form;
-        private final Form.Writer writer;
+        private final ExportFormat form;
+        private final ExportFormat.Writer writer;
         private final long limit;
         private long invoked;
         private boolean over;
         private final Set<String> withSettings = new HashSet<>();
 
-        Cut(Form form, Form.Writer writer, long limit) {
+        Cut(ExportFormat form, ExportFormat.Writer writer, long limit) {
             this.form = form;
             this.writer = writer;
             this.limit = limit;

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 
 /** The format of Jepsen's tools, with everything that the history contains. */
 final class HistoryEdn {
-    static final Form FORM = new Format(
+    static final ExportFormat FORM = new SimpleExportFormat(
             "edn",
             "history.edn: all operations, for Jepsen's tools",
             250_000,

@@ -16,7 +16,7 @@ import java.util.Map;
  * them.
  */
 final class KafkaEdn {
-    static final Form FORM = new Format(
+    static final ExportFormat FORM = new SimpleExportFormat(
             "kafka",
             "kafka.edn: appends as sends, reads as polls, for Jepsen's tests of Kafka",
             250_000,

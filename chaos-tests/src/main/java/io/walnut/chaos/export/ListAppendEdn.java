@@ -12,7 +12,7 @@ import java.util.List;
  * a part of a log are left out, because Elle only knows whole lists, and so are trims and queries of the end.
  */
 final class ListAppendEdn {
-    static final Form FORM = new Format(
+    static final ExportFormat FORM = new SimpleExportFormat(
             "list-append",
             "list-append.edn: appends and reads of whole logs, for Elle",
             250_000,

@@ -24,22 +24,22 @@ import java.util.Set;
 /**
  * The format of our model for Porcupine, in {@code chaos-tests/src/main/porcupine}, because Porcupine has no file format of its
  * own: an array of all calls that changed or observed the log. Calls that failed are left out, and so are answers that need not
- * be current, such as what one node has committed. Appends with an unknown outcome are written as {@link Unknowns} resolves them.
+ * be current, such as what one node has committed. Appends with an unknown outcome are written as {@link UnknownOutcomes} resolves them.
  */
 final class PorcupineJson {
     /** The limit is low because Porcupine searches, and needs memory that grows with the square of the history. */
-    static final Form FORM = new Format(
+    static final ExportFormat FORM = new SimpleExportFormat(
             "porcupine",
             "porcupine.json: calls with their times, for the model in chaos-tests/src/main/porcupine",
             20_000,
             directory -> new Writer(directory.resolve("porcupine.json")));
 
-    private static final class Writer implements Form.Writer {
+    private static final class Writer implements ExportFormat.Writer {
         private static final long NEVER = Long.MAX_VALUE;
 
         private final Path path;
         private final JsonGenerator json;
-        private final Unknowns unknowns = new Unknowns();
+        private final UnknownOutcomes unknowns = new UnknownOutcomes();
         private final Set<Append> open = Collections.newSetFromMap(new IdentityHashMap<>());
 
         Writer(Path path) throws IOException {
@@ -70,7 +70,7 @@ final class PorcupineJson {
                     }
                 }
                 case Read read -> {
-                    for (Unknowns.Seen seen : unknowns.returned(read)) {
+                    for (UnknownOutcomes.Seen seen : unknowns.returned(read)) {
                         open.remove(seen.append());
                         write(seen.append(), read.call().returned(), seen.offset());
                     }

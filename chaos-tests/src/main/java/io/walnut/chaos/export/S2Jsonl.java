@@ -34,12 +34,12 @@ import org.jspecify.annotations.Nullable;
  * The format of S2's model for Porcupine ({@code s2-porcupine}). Each log has its own file, because the model has a single
  * stream. The model expects hashes of the records' bytes; a history only has their ids, so those are hashed instead. A read
  * returns the whole stream. Other calls that return the end of the log are written as checks of the tail. The model has neither
- * trims nor answers of single nodes, so those are left out. Appends with an unknown outcome are written as {@link Unknowns}
+ * trims nor answers of single nodes, so those are left out. Appends with an unknown outcome are written as {@link UnknownOutcomes}
  * resolves them.
  */
 final class S2Jsonl {
     /** The limit is low because Porcupine searches, and needs memory that grows with the square of the history. */
-    static final Form FORM = new Format(
+    static final ExportFormat FORM = new SimpleExportFormat(
             "s2",
             "s2/LOG.jsonl: one file for each log, for S2's model under Porcupine (s2-porcupine)",
             20_000,
@@ -65,7 +65,7 @@ final class S2Jsonl {
                 .array();
     }
 
-    private static final class Writer implements Form.Writer {
+    private static final class Writer implements ExportFormat.Writer {
         private final Path directory;
         private final Map<String, Stream> streams = new LinkedHashMap<>();
 
@@ -125,7 +125,7 @@ final class S2Jsonl {
         private final JsonGenerator json;
         private final ClientNumbers numbers = new ClientNumbers();
         private final WholeReads reads = new WholeReads();
-        private final Unknowns unknowns = new Unknowns();
+        private final UnknownOutcomes unknowns = new UnknownOutcomes();
         /**
          * Calls without a written end, including appends with an unknown outcome, which may take effect until the end of the
          * history.
@@ -207,7 +207,7 @@ final class S2Jsonl {
         }
 
         private void returned(Read read) throws IOException {
-            for (Unknowns.Seen seen : unknowns.returned(read)) {
+            for (UnknownOutcomes.Seen seen : unknowns.returned(read)) {
                 Started call = Objects.requireNonNull(started.remove(seen.append()));
                 success(call, "AppendSuccess", seen.offset() + seen.append().count(), null);
             }

@@ -52,11 +52,13 @@ final class ClockFault extends NamedFault {
                 new ClockFault("clock-skew", Kind.SKEW));
     }
 
-    /** Hits the nodes that have read their clock since the change: the others have not noticed anything. */
+    /** Returns the nodes that have read their clock since the change: the others have not noticed anything. */
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
         Clocks clocks = cluster.ability(Clocks.class).orElseThrow();
-        Victims victims = random.nextBoolean() ? Victims.LEADER : random.nextBoolean() ? Victims.ONE : Victims.ALL;
+        NodeSelection victims = random.nextBoolean()
+                ? NodeSelection.LEADER
+                : random.nextBoolean() ? NodeSelection.ONE : NodeSelection.ALL;
         List<Node> nodes = kind == Kind.SKEW ? cluster.nodes() : victims.of(cluster, random);
         List<String> gains = new ArrayList<>();
         for (Node node : nodes) {

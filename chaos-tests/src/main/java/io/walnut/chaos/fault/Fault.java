@@ -15,8 +15,8 @@ public interface Fault {
 
     FaultClass faultClass();
 
-    /** Returns what clients are promised if this fault comes alone; empty if nothing is. */
-    default Optional<Promise> promise() {
+    /** Returns how soon the cluster must recover if this is the only fault; empty if there is no bound. */
+    default Optional<RecoveryBound> recoveryBound() {
         return Optional.empty();
     }
 

@@ -56,7 +56,7 @@ final class LimitFault extends NamedFault {
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         OptionalLong pid = cluster.ability(Processes.class).orElseThrow().pid(node);
         if (pid.isEmpty()) {
             return List.of();

@@ -73,7 +73,7 @@ public record LinkFault(
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException {
-        String hit = Victims.ONE.of(cluster, random).getFirst().id();
+        String hit = NodeSelection.ONE.of(cluster, random).getFirst().id();
         Trouble each = trouble.apply(random);
         List<String> ends = new ArrayList<>(List.of(Network.CLIENTS));
         cluster.nodes().stream().map(Node::id).forEach(ends::add);

@@ -63,7 +63,7 @@ final class MembershipFault extends NamedFault {
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
-        String id = Victims.ONE.of(cluster, random).getFirst().id();
+        String id = NodeSelection.ONE.of(cluster, random).getFirst().id();
         try (Walnut walnut = connect(cluster)) {
             ClusterMembers members = new ClusterMembers(walnut);
             ClusterMembers.Member member = members.list().stream()
@@ -75,7 +75,7 @@ final class MembershipFault extends NamedFault {
             hit = node;
             unanswered = true;
             if (kind == Kind.KILL) {
-                Node leader = Victims.LEADER.of(cluster, random).getFirst();
+                Node leader = NodeSelection.LEADER.of(cluster, random).getFirst();
                 var removal = CompletableFuture.runAsync(() -> members.remove(id), Thread::startVirtualThread);
                 Thread.sleep(random.nextInt(KILL_WITHIN_MS));
                 cluster.ability(Processes.class).orElseThrow().kill(leader);

@@ -46,7 +46,7 @@ record MessageFault(String name, FaultClass faultClass, Trouble trouble, boolean
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException {
-        List<Node> worst = leaderOnly ? Victims.LEADER.of(cluster, random) : cluster.nodes();
+        List<Node> worst = leaderOnly ? NodeSelection.LEADER.of(cluster, random) : cluster.nodes();
         Map<Link, Trouble> hit = new LinkedHashMap<>();
         for (Node from : cluster.nodes()) {
             for (Node to : cluster.nodes()) {

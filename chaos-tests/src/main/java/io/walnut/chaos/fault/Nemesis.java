@@ -113,7 +113,7 @@ public final class Nemesis {
             heal(begun);
         }
         sleep(recovery.toNanos(), 1);
-        if (stopped.getCount() > 0 && chosen.getFirst().promise().isPresent()) {
+        if (stopped.getCount() > 0 && chosen.getFirst().recoveryBound().isPresent()) {
             findEnded(chosen.getFirst());
         }
         cluster.startAll();
@@ -213,7 +213,7 @@ public final class Nemesis {
     }
 
     /**
-     * Returns the nodes that ended by themselves although a {@link Promise} excludes that, each with its fault. Must be called by
+     * Returns the nodes that ended by themselves although a {@link RecoveryBound} excludes that, each with its fault. Must be called by
      * the thread that injects the faults.
      */
     public List<String> ended() {

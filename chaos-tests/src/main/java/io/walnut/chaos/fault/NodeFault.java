@@ -10,20 +10,20 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * A fault that does the same thing to one or more nodes, selected by {@link Victims}.
+ * A fault that does the same thing to one or more nodes, selected by {@link NodeSelection}.
  *
  * @param <A> ability of the cluster that does it
  */
 public interface NodeFault<A> extends Fault {
     /** Returns one fault for each choice of victims. */
-    static List<Fault> forEachVictims(Function<Victims, Fault> fault) {
-        return Stream.of(Victims.values()).map(fault).toList();
+    static List<Fault> forEachVictims(Function<NodeSelection, Fault> fault) {
+        return Stream.of(NodeSelection.values()).map(fault).toList();
     }
 
     /** Returns the first part of the fault's name; the victims are the second part. */
     String kind();
 
-    Victims victims();
+    NodeSelection victims();
 
     Class<A> ability();
 

@@ -32,8 +32,8 @@ record PartitionFault(Partition partition) implements Fault {
     }
 
     @Override
-    public Optional<Promise> promise() {
-        return Optional.of(Promise.AFTERWARDS);
+    public Optional<RecoveryBound> recoveryBound() {
+        return Optional.of(RecoveryBound.AFTERWARDS);
     }
 
     @Override

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** Suspends nodes, like a long garbage collection, and lets them continue when it is healed. */
-record PauseFault(Victims victims) implements NodeFault<Processes> {
+record PauseFault(NodeSelection victims) implements NodeFault<Processes> {
     static List<Fault> all() {
         return NodeFault.forEachVictims(PauseFault::new);
     }
@@ -29,8 +29,8 @@ record PauseFault(Victims victims) implements NodeFault<Processes> {
     }
 
     @Override
-    public Optional<Promise> promise() {
-        return Optional.of(Promise.AFTERWARDS);
+    public Optional<RecoveryBound> recoveryBound() {
+        return Optional.of(RecoveryBound.AFTERWARDS);
     }
 
     @Override

@@ -74,7 +74,7 @@ record SnapshotInstallFault(boolean killed) implements Fault {
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
         Optional<Node> leader = Leader.of(cluster);
-        Node node = Victims.anotherThan(leader, cluster, random);
+        Node node = NodeSelection.anotherThan(leader, cluster, random);
         Processes processes = cluster.ability(Processes.class).orElseThrow();
         if (leader.isEmpty() || processes.pid(node).isEmpty()) {
             return List.of();

@@ -8,7 +8,7 @@ import java.io.IOException;
 import java.util.List;
 
 /** Ends nodes in the middle of their work, and starts them again when it is healed. */
-record StopFault<A>(String kind, Victims victims, FaultClass faultClass, Class<A> ability, Stop<A> stop)
+record StopFault<A>(String kind, NodeSelection victims, FaultClass faultClass, Class<A> ability, Stop<A> stop)
         implements NodeFault<A> {
     interface Stop<A> {
         void apply(A ability, List<Node> nodes) throws IOException;
@@ -39,7 +39,11 @@ record StopFault<A>(String kind, Victims victims, FaultClass faultClass, Class<A
 
     private static <A> List<Fault> of(String kind, FaultClass one, FaultClass many, Class<A> ability, Stop<A> stop) {
         return NodeFault.forEachVictims(victims -> new StopFault<>(
-                kind, victims, victims == Victims.LEADER || victims == Victims.ONE ? one : many, ability, stop));
+                kind,
+                victims,
+                victims == NodeSelection.LEADER || victims == NodeSelection.ONE ? one : many,
+                ability,
+                stop));
     }
 
     @Override

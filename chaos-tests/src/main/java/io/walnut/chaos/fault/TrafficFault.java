@@ -42,7 +42,7 @@ final class TrafficFault extends NamedFault {
 
     @Override
     public List<String> begin(Cluster cluster, Random random) {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         InetSocketAddress address = address(node);
         if (faultClass() == FaultClass.MALFORMED) {
             long seed = random.nextLong();

@@ -17,13 +17,14 @@ final class Drawings {
         this.injected = injected;
     }
 
-    void timeline(Neighbours window, Set<Operation> marked, String label) {
+    void timeline(CallBars window, Set<Operation> marked, String label) {
         html.open("div", "class", "wide");
-        html.add(new Timeline(window, injected, marked).draw(label)).close();
+        html.add(new TimelinePlot(window, injected, marked).draw(label)).close();
         if (window.leftOut() > 0) {
             html.element(
                     "p",
-                    Words.count(window.leftOut(), "call is", "calls are") + " not shown, because there are too many.",
+                    ReportText.count(window.leftOut(), "call is", "calls are")
+                            + " not shown, because there are too many.",
                     "class",
                     "note");
         }

@@ -77,8 +77,8 @@ final class FaultBands {
     }
 
     static String tip(Nemesis.Injected fault) {
-        return fault.fault() + " on " + String.join(", ", fault.hit()) + ", " + Words.at(fault.begun()) + " to "
-                + Words.at(fault.healed()) + " (" + Words.duration(fault.healed() - fault.begun()) + ")";
+        return fault.fault() + " on " + String.join(", ", fault.hit()) + ", " + ReportText.at(fault.begun()) + " to "
+                + ReportText.at(fault.healed()) + " (" + ReportText.duration(fault.healed() - fault.begun()) + ")";
     }
 
     double height() {

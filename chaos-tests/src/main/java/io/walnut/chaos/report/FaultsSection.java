@@ -72,9 +72,9 @@ final class FaultsSection {
         OptionalLong recovery = outages.stream()
                 .flatMapToLong(outage -> outage.recovery().stream())
                 .max();
-        html.open("tr").element("td", name).element("td", Words.number(times), "class", "number");
-        html.element("td", Words.duration(silence, "–"), "class", "number");
-        html.element("td", Words.duration(recovery, "none before the end"), "class", "number");
+        html.open("tr").element("td", name).element("td", ReportText.number(times), "class", "number");
+        html.element("td", ReportText.duration(silence, "–"), "class", "number");
+        html.element("td", ReportText.duration(recovery, "none before the end"), "class", "number");
         html.close();
     }
 
@@ -99,12 +99,13 @@ final class FaultsSection {
                 .sorted(Comparator.comparingLong(outage -> outage.fault().begun()))
                 .limit(MOST_FAULT_ROWS)
                 .forEach(outage -> {
-                    html.open("tr").element("td", Words.at(outage.fault().begun()), "class", "number");
-                    html.element("td", Words.at(outage.fault().healed()), "class", "number");
+                    html.open("tr").element("td", ReportText.at(outage.fault().begun()), "class", "number");
+                    html.element("td", ReportText.at(outage.fault().healed()), "class", "number");
                     html.element("td", outage.fault().fault());
                     html.element("td", String.join(", ", outage.fault().hit()));
-                    html.element("td", Words.duration(outage.silence()), "class", "number");
-                    html.element("td", Words.duration(outage.recovery(), "none before the end"), "class", "number");
+                    html.element("td", ReportText.duration(outage.silence()), "class", "number");
+                    html.element(
+                            "td", ReportText.duration(outage.recovery(), "none before the end"), "class", "number");
                     html.close();
                 });
         html.close().close();
@@ -123,9 +124,9 @@ final class FaultsSection {
         if (worst.isEmpty()) {
             return;
         }
-        List<Neighbours> windows =
-                worst.stream().map(outage -> new Neighbours(around(outage))).toList();
-        Neighbours.fill(result.history(), windows);
+        List<CallBars> windows =
+                worst.stream().map(outage -> new CallBars(around(outage))).toList();
+        CallBars.fill(result.history(), windows);
         html.open("section").element("h2", "Client activity during the longest silences");
         drawings.callsLegend();
         for (int i = 0; i < worst.size(); i++) {
@@ -133,8 +134,8 @@ final class FaultsSection {
             html.open("details", i == 0 ? new Object[] {"open", "open"} : new Object[0]);
             html.element(
                     "summary",
-                    FaultBands.tip(fault) + ": " + Words.duration(worst.get(i).silence())
-                            + " without an acknowledged append");
+                    FaultBands.tip(fault) + ": "
+                            + ReportText.duration(worst.get(i).silence()) + " without an acknowledged append");
             drawings.timeline(windows.get(i), Set.of(), "Calls during " + fault.fault());
             html.close().line();
         }

@@ -98,9 +98,9 @@ record LatencyPlot(RunStatistics statistics, TimeAxis axis, FaultBands faults) {
                 svg.open("circle", "class", "dot " + name, "cx", middle(i), "cy", scale.y(calls.max()), "r", 2.6);
                 svg.element(
                         "title",
-                        Words.count(calls.total(), "call", "calls")
+                        ReportText.count(calls.total(), "call", "calls")
                                 + (outcome == Outcome.INFO ? " without an answer" : " failed") + ", the slowest after "
-                                + Words.duration(calls.max()));
+                                + ReportText.duration(calls.max()));
                 svg.close();
             }
         }

@@ -43,7 +43,7 @@ record RatePlot(RunStatistics statistics, TimeAxis axis, FaultBands faults) {
             svg.empty("line", "class", "grid", "x1", TimeAxis.LEFT, "x2", TimeAxis.RIGHT, "y1", y, "y2", y);
             svg.element(
                     "text",
-                    Words.number((long) tick),
+                    ReportText.number((long) tick),
                     "class",
                     "tick",
                     "x",

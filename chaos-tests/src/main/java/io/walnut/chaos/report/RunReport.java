@@ -5,11 +5,11 @@ import com.fasterxml.jackson.databind.SerializationFeature;
 import io.walnut.chaos.export.Exports;
 import io.walnut.chaos.fault.Nemesis;
 import io.walnut.chaos.history.Events;
-import io.walnut.chaos.run.Build;
 import io.walnut.chaos.run.ChaosRun;
 import io.walnut.chaos.run.Outage;
 import io.walnut.chaos.run.RunDirectory;
 import io.walnut.chaos.run.RunOptions;
+import io.walnut.chaos.run.TestedBuild;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -50,7 +50,7 @@ public record RunReport(
         RunStatistics statistics = new RunStatistics();
         Events.play(result.history(), statistics);
         Files.writeString(directory.results(), JSON.writeValueAsString(fields(statistics, exports)) + "\n");
-        Files.writeString(directory.page(), new Page(this, statistics, exports).draw());
+        Files.writeString(directory.page(), new ReportPage(this, statistics, exports).draw());
     }
 
     /** Returns how often each fault was injected, by name. Faults that were possible but not drawn have 0. */
@@ -122,7 +122,7 @@ public record RunReport(
             faults.add(fault);
         }
         fields.put("faults", faults);
-        fields.put("broken_promises", result.brokenPromises());
+        fields.put("broken_promises", result.exceededBounds());
         return fields;
     }
 
@@ -158,10 +158,10 @@ public record RunReport(
     /** Returns the tested version and the machine. */
     static Map<String, Object> environment() {
         Map<String, Object> fields = new LinkedHashMap<>();
-        fields.put("version", Build.version());
-        fields.put("commit", Build.commit());
-        fields.put("jdk", Build.jdk());
-        fields.put("kernel", Build.kernel());
+        fields.put("version", TestedBuild.version());
+        fields.put("commit", TestedBuild.commit());
+        fields.put("jdk", TestedBuild.jdk());
+        fields.put("kernel", TestedBuild.kernel());
         fields.put("processors", Runtime.getRuntime().availableProcessors());
         return fields;
     }

@@ -31,14 +31,14 @@ final class ViolationsSection {
         }
         html.open("section").element("h2", "Violations");
         List<Violation> shown = all.subList(0, Math.min(all.size(), MOST_VIOLATIONS));
-        Map<Violation, Neighbours> windows = new LinkedHashMap<>();
+        Map<Violation, CallBars> windows = new LinkedHashMap<>();
         for (Violation violation : shown) {
             List<Operation> clients = ofClients(violation);
             if (!clients.isEmpty()) {
-                windows.put(violation, new Neighbours(around(clients)));
+                windows.put(violation, new CallBars(around(clients)));
             }
         }
-        Neighbours.fill(result.history(), windows.values());
+        CallBars.fill(result.history(), windows.values());
         drawings.callsLegend();
         shown.forEach(violation -> violation(violation, violation.witnesses(), windows.get(violation)));
         long found = result.verdict().counts().values().stream()
@@ -47,7 +47,7 @@ final class ViolationsSection {
         if (found > shown.size()) {
             html.element(
                     "p",
-                    "These are " + shown.size() + " of " + Words.number(found)
+                    "These are " + shown.size() + " of " + ReportText.number(found)
                             + "; results.json has the first ones of each kind and log.",
                     "class",
                     "note");
@@ -62,13 +62,13 @@ final class ViolationsSection {
                 .toList();
     }
 
-    private void violation(Violation violation, List<Operation> witnesses, @Nullable Neighbours window) {
+    private void violation(Violation violation, List<Operation> witnesses, @Nullable CallBars window) {
         html.open("article", "class", "violation");
         html.open("h3").element("span", violation.anomaly().name(), "class", "kind");
-        html.text(" " + Words.of(violation.anomaly())).close();
+        html.text(" " + ReportText.of(violation.anomaly())).close();
         String where = violation.log().isEmpty()
                 ? ""
-                : "Log " + violation.log() + ", offset " + Words.number(violation.offset()) + ": ";
+                : "Log " + violation.log() + ", offset " + ReportText.number(violation.offset()) + ": ";
         html.element("p", where + violation.text());
         witnesses(witnesses);
         if (window != null) {
@@ -96,9 +96,9 @@ final class ViolationsSection {
         html.close();
         for (Operation witness : witnesses) {
             html.open("tr").element("td", Integer.toString(witness.call().process()));
-            html.element("td", Words.at(witness.call().invoked()), "class", "number");
-            html.element("td", Words.at(witness.call().returned()), "class", "number");
-            html.element("td", Timeline.text(witness)).close();
+            html.element("td", ReportText.at(witness.call().invoked()), "class", "number");
+            html.element("td", ReportText.at(witness.call().returned()), "class", "number");
+            html.element("td", TimelinePlot.text(witness)).close();
         }
         html.close().close();
     }

@@ -1,7 +1,7 @@
 package io.walnut.chaos.run;
 
 import io.walnut.chaos.check.HistoryJudge;
-import io.walnut.chaos.check.Verdict;
+import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ThreadDumps;
 import io.walnut.chaos.fault.Fault;
@@ -13,7 +13,7 @@ import io.walnut.chaos.history.HistoryWriter;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.workload.Clients;
-import io.walnut.chaos.workload.FinalReads;
+import io.walnut.chaos.workload.FinalReader;
 import io.walnut.chaos.workload.Pace;
 import io.walnut.chaos.workload.Recorder;
 import io.walnut.chaos.workload.StatusMonitor;
@@ -89,19 +89,19 @@ public final class ChaosRun {
      * @param skipped names of the faults that are not possible on this kind of cluster
      * @param absent those of the requested names of which no fault was injected
      * @param damages damage to files that nodes have reported and no fault explains
-     * @param brokenPromises promises of a fault that were not kept, a sentence each
+     * @param exceededBounds promises of a fault that were not kept, a sentence each
      * @param outages how long each fault kept clients from appending
      * @param brokenOff why the run ended early; empty if it did not
      */
     public record Result(
-            Verdict verdict,
+            HistoryVerdict verdict,
             long operations,
             long acknowledged,
             List<Nemesis.Injected> injected,
             List<String> skipped,
             List<String> absent,
             List<String> damages,
-            List<String> brokenPromises,
+            List<String> exceededBounds,
             List<Outage> outages,
             String brokenOff,
             Path history) {
@@ -110,13 +110,13 @@ public final class ChaosRun {
             skipped = List.copyOf(skipped);
             absent = List.copyOf(absent);
             damages = List.copyOf(damages);
-            brokenPromises = List.copyOf(brokenPromises);
+            exceededBounds = List.copyOf(exceededBounds);
             outages = List.copyOf(outages);
         }
 
         /** Returns whether something was violated: by an answer to a client, or by a recovery time. */
         public boolean broken() {
-            return verdict.broken() || !brokenPromises.isEmpty();
+            return verdict.broken() || !exceededBounds.isEmpty();
         }
 
         /**
@@ -235,9 +235,9 @@ public final class ChaosRun {
         phase = Phase.JUDGING;
         Liveness liveness = new Liveness(injector.injected());
         Events.play(file, liveness);
-        List<String> brokenPromises = new ArrayList<>(injector.ended());
+        List<String> exceededBounds = new ArrayList<>(injector.ended());
         if (settings.hold != null) {
-            brokenPromises.addAll(Promises.broken(faults, liveness.outages()));
+            exceededBounds.addAll(RecoveryBoundCheck.broken(faults, liveness.outages()));
         }
         return new Result(
                 HistoryJudge.judge(file),
@@ -247,7 +247,7 @@ public final class ChaosRun {
                 skipped,
                 absent(injector.injected()),
                 DamageReports.unexplained(cluster, injector.injected(), file),
-                brokenPromises,
+                exceededBounds,
                 liveness.outages(),
                 brokenOff,
                 file);
@@ -314,7 +314,7 @@ public final class ChaosRun {
         try (Walnut walnut = client(LAST_DEADLINE)) {
             awaitQuiet(walnut);
             settings.workload.finish(walnut, records);
-            FinalReads reads = new FinalReads(walnut, records, LAST_DEADLINE);
+            FinalReader reads = new FinalReader(walnut, records, LAST_DEADLINE);
             for (String log : logs) {
                 for (Cluster.Node node : cluster.nodes()) {
                     if (stopped) {

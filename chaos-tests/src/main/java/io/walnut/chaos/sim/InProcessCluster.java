@@ -1,7 +1,7 @@
 package io.walnut.chaos.sim;
 
-import io.walnut.chaos.cluster.Backend;
 import io.walnut.chaos.cluster.Cluster;
+import io.walnut.chaos.cluster.ClusterBackend;
 import io.walnut.chaos.cluster.DataFiles;
 import io.walnut.chaos.cluster.NodeSettings;
 import io.walnut.chaos.cluster.Restarts;
@@ -46,7 +46,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     private static final Duration POLL = Duration.ofMillis(10);
 
     /** Creates clusters of this kind. */
-    public static final class Kind implements Backend {
+    public static final class Kind implements ClusterBackend {
         @Override
         public String name() {
             return KIND;
@@ -83,9 +83,9 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     }
 
     private final SimNet net;
-    private final Later later = new Later();
+    private final DelayedExecutor delayed = new DelayedExecutor();
     private final Map<String, ClientRelay> relays = new LinkedHashMap<>();
-    private final Map<String, Member> members = new LinkedHashMap<>();
+    private final Map<String, InProcessNode> members = new LinkedHashMap<>();
 
     /** Null if the nodes write to the normal log of the process. */
     private @Nullable NodeLog log;
@@ -148,7 +148,8 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
                     "http.port", ports.get(first + 2).toString()));
             all.putIfAbsent("wal.segment-size", "16MiB"); // the minimum
             try {
-                members.put(id, new Member(NodeConfig.load(null, Map.of(), all), new PeerGate(id, net, later)));
+                members.put(
+                        id, new InProcessNode(NodeConfig.load(null, Map.of(), all), new PeerGate(id, net, delayed)));
             } catch (ConfigException e) {
                 throw new IllegalArgumentException(e.getMessage(), e);
             }
@@ -173,8 +174,8 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         return ability.isInstance(this) ? Optional.of(ability.cast(this)) : Optional.empty();
     }
 
-    private Member member(String id) {
-        Member member = members.get(id);
+    private InProcessNode member(String id) {
+        InProcessNode member = members.get(id);
         if (member == null) {
             throw new IllegalArgumentException("no node '" + id + "'; the nodes are " + members.keySet());
         }
@@ -218,7 +219,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         for (Link link : troubles.keySet()) {
             for (String end : List.of(link.from(), link.to())) {
                 if (!end.equals(CLIENTS)) {
-                    Member _ = member(end);
+                    InProcessNode _ = member(end);
                 }
             }
         }
@@ -228,7 +229,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     @Override
     public void awaitReady(Duration timeout) throws IOException, InterruptedException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        for (Member member : members.values()) {
+        for (InProcessNode member : members.values()) {
             Optional<String> problem = member.notReady();
             while (problem.isPresent()) {
                 if (!member.runs() || System.nanoTime() - deadline > 0) {
@@ -242,8 +243,8 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
 
     @Override
     public void close() throws IOException {
-        later.close();
-        members.values().forEach(Member::close);
+        delayed.close();
+        members.values().forEach(InProcessNode::close);
         for (ClientRelay relay : relays.values()) {
             relay.close();
         }

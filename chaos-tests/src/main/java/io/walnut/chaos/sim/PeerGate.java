@@ -25,12 +25,12 @@ final class PeerGate implements PeerCall.Interceptor {
 
     private final String self;
     private final SimNet net;
-    private final Later later;
+    private final DelayedExecutor delayed;
 
-    PeerGate(String self, SimNet net, Later later) {
+    PeerGate(String self, SimNet net, DelayedExecutor delayed) {
         this.self = self;
         this.net = net;
-        this.later = later;
+        this.delayed = delayed;
     }
 
     @Override
@@ -43,7 +43,7 @@ final class PeerGate implements PeerCall.Interceptor {
         }
         copies.stream()
                 .limit(call.request() instanceof InstallSnapshotRequestProto ? 1 : copies.size())
-                .forEach(delay -> later.run(delay, () -> serve(call, next, answer)));
+                .forEach(delay -> delayed.run(delay, () -> serve(call, next, answer)));
         return answer;
     }
 
@@ -53,9 +53,9 @@ final class PeerGate implements PeerCall.Interceptor {
             if (copies.isEmpty()) {
                 lost(call, answer, RETRIES);
             } else if (failure == null) {
-                later.run(copies.getFirst(), () -> answer.complete(reply));
+                delayed.run(copies.getFirst(), () -> answer.complete(reply));
             } else {
-                later.run(copies.getFirst(), () -> answer.completeExceptionally(failure));
+                delayed.run(copies.getFirst(), () -> answer.completeExceptionally(failure));
             }
         });
     }
@@ -66,7 +66,7 @@ final class PeerGate implements PeerCall.Interceptor {
         }
         if (net.next(new Link(call.from(), self)).isEmpty()
                 || net.next(new Link(self, call.from())).isEmpty()) {
-            later.run(RETRY, () -> lost(call, answer, retries - 1));
+            delayed.run(RETRY, () -> lost(call, answer, retries - 1));
         } else {
             answer.completeExceptionally(new IOException("a message was lost"));
         }

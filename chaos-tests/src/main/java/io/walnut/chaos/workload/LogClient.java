@@ -20,16 +20,16 @@ final class LogClient {
 
     private final Walnut walnut;
     private final String log;
-    private final Caller caller;
-    private final Batches batches;
+    private final RecordedProcess caller;
+    private final BatchGenerator batches;
     private long start;
     private long end;
 
     LogClient(Workload.Context context, String log) {
         this.walnut = context.walnut();
         this.log = log;
-        this.caller = Caller.of(context.recorder(), log);
-        this.batches = new Batches(caller.process(), context.random());
+        this.caller = RecordedProcess.of(context.recorder(), log);
+        this.batches = new BatchGenerator(caller.process(), context.random());
     }
 
     /** Returns the highest start of the log that this process has seen. */
@@ -44,7 +44,7 @@ final class LogClient {
 
     /** Appends a batch and returns what was recorded. */
     Append append() {
-        Batches.Batch batch = batches.next();
+        BatchGenerator.Batch batch = batches.next();
         long invoked = caller.now();
         Append append;
         try {
@@ -103,7 +103,7 @@ final class LogClient {
     }
 
     private long read(Walnut by, ReadOptions options, Mode mode, String node) {
-        Runs runs = new Runs();
+        RecordRuns runs = new RecordRuns();
 
         long invoked = caller.now();
         try {

@@ -86,30 +86,30 @@ final class PipelineWorkload implements Workload {
         private static final long LONGEST_CALL_SECONDS = 60;
 
         private final Appender appender;
-        private final Batches batches;
+        private final BatchGenerator batches;
         private final String log;
         private final int window;
         // One for each batch in flight: in a history, calls that overlap belong to different processes.
-        private final BlockingQueue<Caller> free = new LinkedBlockingQueue<>();
+        private final BlockingQueue<RecordedProcess> free = new LinkedBlockingQueue<>();
 
         /** Opens an appender with at most {@code window} batches in flight. */
         Stream(Context context, String log, int window) {
             this.appender = context.walnut().appender(log);
-            this.batches = new Batches(context.recorder().newProcess(), context.random());
+            this.batches = new BatchGenerator(context.recorder().newProcess(), context.random());
             this.log = log;
             this.window = window;
             for (int i = 0; i < window; i++) {
-                free.add(Caller.of(context.recorder(), log));
+                free.add(RecordedProcess.of(context.recorder(), log));
             }
         }
 
         /** Appends a batch unless too many are in flight. Returns false if the appender accepts no more batches. */
         boolean append() throws InterruptedException {
-            Caller caller = free.poll(WAIT_MS, TimeUnit.MILLISECONDS);
+            RecordedProcess caller = free.poll(WAIT_MS, TimeUnit.MILLISECONDS);
             if (caller == null) {
                 return true;
             }
-            Batches.Batch batch = batches.next();
+            BatchGenerator.Batch batch = batches.next();
             long invoked = caller.now();
             try {
                 CompletableFuture<Appended> answer = appender.append(batch.array());
@@ -123,9 +123,9 @@ final class PipelineWorkload implements Workload {
         }
 
         private void answered(
-                Caller caller,
+                RecordedProcess caller,
                 long invoked,
-                Batches.Batch batch,
+                BatchGenerator.Batch batch,
                 @Nullable Appended appended,
                 @Nullable Throwable failure) {
             Call call = failure == null ? caller.ok(invoked) : caller.failed(invoked, cause(failure));

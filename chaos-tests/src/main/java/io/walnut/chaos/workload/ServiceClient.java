@@ -170,12 +170,12 @@ final class ServiceClient {
         log.details();
         int key = random.nextInt(1 + random.nextInt(KEYS));
         boolean delete = oneIn(5);
-        Batches.Batch plain = log.batches().next();
+        BatchGenerator.Batch plain = log.batches().next();
         List<Record> records = IntStream.range(0, plain.count())
                 .mapToObj(i -> Payload.keyed(plain.records().get(i), key + i, delete))
                 .toList();
         Facts facts = with(EXPECTED, log.last(END)).and(KEY, key);
-        log.append(new Batches.Batch(plain.firstId(), records), delete ? facts.and(DELETES, 1) : facts);
+        log.append(new BatchGenerator.Batch(plain.firstId(), records), delete ? facts.and(DELETES, 1) : facts);
     }
 
     /** The last log is the input. */

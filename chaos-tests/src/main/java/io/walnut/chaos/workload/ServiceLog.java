@@ -53,14 +53,14 @@ final class ServiceLog {
     }
 
     private final Walnut walnut;
-    private final Caller caller;
-    private final Batches batches;
+    private final RecordedProcess caller;
+    private final BatchGenerator batches;
     private final Map<Fact, Long> heard = new EnumMap<>(Fact.class);
 
     ServiceLog(Walnut walnut, Recorder recorder, String log, Random random) {
         this.walnut = walnut;
-        this.caller = Caller.of(recorder, log);
-        this.batches = new Batches(caller.process(), random);
+        this.caller = RecordedProcess.of(recorder, log);
+        this.batches = new BatchGenerator(caller.process(), random);
     }
 
     static Facts with(Fact fact, long value) {
@@ -71,7 +71,7 @@ final class ServiceLog {
         return caller.log();
     }
 
-    Batches batches() {
+    BatchGenerator batches() {
         return batches;
     }
 
@@ -111,7 +111,7 @@ final class ServiceLog {
     }
 
     /** Appends a batch under the conditions among the facts. Returns whether it succeeded. */
-    boolean append(Batches.Batch batch, Facts facts) {
+    boolean append(BatchGenerator.Batch batch, Facts facts) {
         List<Appended> answer = new ArrayList<>();
         long invoked = caller.now();
         RuntimeException error = attempt(() -> answer.add(walnut.append(name(), facts.condition(), batch.array())));
@@ -125,10 +125,10 @@ final class ServiceLog {
 
     /** Appends a batch to each log in one call, and makes the move, if there is one, in this log. */
     void appendAll(Map<ServiceLog, Facts> parts, @Nullable CursorMove move) {
-        Map<ServiceLog, Batches.Batch> sent = new LinkedHashMap<>();
+        Map<ServiceLog, BatchGenerator.Batch> sent = new LinkedHashMap<>();
         List<LogAppend> appends = new ArrayList<>();
         parts.forEach((log, facts) -> {
-            Batches.Batch batch = log.batches.next();
+            BatchGenerator.Batch batch = log.batches.next();
             sent.put(log, batch);
             appends.add(new LogAppend(log.name(), facts.condition(), batch.records()));
         });
@@ -156,7 +156,7 @@ final class ServiceLog {
         }
     }
 
-    private void appended(Call call, Batches.Batch batch, @Nullable Appended answer) {
+    private void appended(Call call, BatchGenerator.Batch batch, @Nullable Appended answer) {
         caller.add(new Append(
                 call, batch.firstId(), batch.count(), answer == null ? Operation.UNKNOWN : answer.firstOffset()));
         if (answer != null) {

@@ -98,7 +98,7 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
     @Override
     public List<String> createLogs(Walnut walnut, Recorder recorder, List<String> suggested) {
         for (String log : logs()) {
-            Caller caller = Caller.of(recorder, log);
+            RecordedProcess caller = RecordedProcess.of(recorder, log);
             long invoked = caller.now();
             Settings settings = settings(log);
             walnut.createLogIfAbsent(log, settings.sent);

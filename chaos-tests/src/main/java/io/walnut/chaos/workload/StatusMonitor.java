@@ -35,7 +35,7 @@ public final class StatusMonitor implements AutoCloseable {
     }
 
     private void watch(Cluster.Node node) {
-        Caller caller = Caller.of(recorder, "");
+        RecordedProcess caller = RecordedProcess.of(recorder, "");
         try {
             while (!stop.await(EVERY_MS, TimeUnit.MILLISECONDS)) {
                 caller.add(ask(caller, node));
@@ -45,7 +45,7 @@ public final class StatusMonitor implements AutoCloseable {
         }
     }
 
-    private Status ask(Caller caller, Cluster.Node node) {
+    private Status ask(RecordedProcess caller, Cluster.Node node) {
         long invoked = caller.now();
         try {
             ClusterStatus status = walnut.status(node.endpoint());

@@ -43,7 +43,7 @@ final class TailWorkload implements Workload {
         private final Context context;
         private final Random random;
         private final String log;
-        private final Caller caller;
+        private final RecordedProcess caller;
         private final NodeClients clients;
         private final Cluster.Node home;
         private final boolean pinned;
@@ -54,7 +54,7 @@ final class TailWorkload implements Workload {
             this.context = context;
             this.random = context.random();
             this.log = context.logs().get(random.nextInt(context.logs().size()));
-            this.caller = Caller.of(context.recorder(), log);
+            this.caller = RecordedProcess.of(context.recorder(), log);
             this.clients = new NodeClients(context);
             // One tail starts at each node, so that a fault of any single node affects a tail. The next one is pinned
             // to a node, and returns what that node has, however old it is.
@@ -66,7 +66,7 @@ final class TailWorkload implements Workload {
 
         @Override
         public void step() {
-            Runs runs = new Runs();
+            RecordRuns runs = new RecordRuns();
             long from = next;
             long invoked = caller.now();
             try {
@@ -119,7 +119,7 @@ final class TailWorkload implements Workload {
             caller.add(Read.nothing(call, node(), next, Math.min(call.returned() - invoked, WAIT.toNanos())));
         }
 
-        private void recordArrived(long invoked, long from, Runs runs) {
+        private void recordArrived(long invoked, long from, RecordRuns runs) {
             if (!runs.isEmpty()) {
                 caller.add(new Read(
                         caller.ok(invoked),

@@ -5,8 +5,8 @@ import io.walnut.chaos.check.Violation;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.chaos.run.Backends;
 import io.walnut.chaos.run.ChaosRun;
+import io.walnut.chaos.run.ClusterBackends;
 import io.walnut.chaos.workload.Pace;
 import io.walnut.chaos.workload.Workloads;
 import java.nio.file.Path;
@@ -41,14 +41,14 @@ final class ChaosTrial {
                 PACE,
                 List.of());
         ChaosRun.Result run;
-        try (Cluster cluster = Backends.named(args[2]).create(directory.resolve("cluster"), NODES, seed)) {
+        try (Cluster cluster = ClusterBackends.named(args[2]).create(directory.resolve("cluster"), NODES, seed)) {
             run = new ChaosRun(cluster, settings, directory).run();
         }
         if (!run.skipped().isEmpty()) {
             throw new IllegalArgumentException("faults " + run.skipped() + " are not possible on " + args[2]);
         }
         System.out.println(run);
-        Trial.write(
+        BugTrial.write(
                 result,
                 signs(run),
                 run.verdict().violations().stream().map(Violation::toString).collect(Collectors.joining("\n"))
@@ -61,15 +61,15 @@ final class ChaosTrial {
         Set<String> signs = new TreeSet<>();
         run.verdict().counts().keySet().stream().map(Anomaly::name).forEach(signs::add);
         if (!run.damages().isEmpty()) {
-            signs.add(Trial.DAMAGED);
+            signs.add(BugTrial.DAMAGED);
         }
         if (run.brokenOff().contains("has lost acknowledged entries")) {
-            signs.add(Trial.ENTRIES_LOST);
+            signs.add(BugTrial.ENTRIES_LOST);
         }
         if (!run.brokenOff().isEmpty()) {
             signs.add(sign(run.brokenOff()));
         } else if (!run.verdict().conclusive()) {
-            signs.add(Trial.NOT_CONCLUSIVE);
+            signs.add(BugTrial.NOT_CONCLUSIVE);
         }
         return signs;
     }
@@ -77,8 +77,8 @@ final class ChaosTrial {
     /** Why a run did not come to its end, by what it says. */
     private static String sign(String brokenOff) {
         if (brokenOff.contains(" ended: ")) {
-            return Trial.NODE_ENDED;
+            return BugTrial.NODE_ENDED;
         }
-        return brokenOff.contains(" from its disk: ") ? Trial.CANNOT_READ : Trial.NOT_READY;
+        return brokenOff.contains(" from its disk: ") ? BugTrial.CANNOT_READ : BugTrial.NOT_READY;
     }
 }

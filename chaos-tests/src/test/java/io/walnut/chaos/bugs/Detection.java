@@ -31,7 +31,7 @@ record Detection(
         boolean reached = false;
         for (long seed = firstSeed; ; seed++) {
             Path trial = directory.resolve(Long.toString(seed));
-            Trial.Outcome outcome = new Trial(trial).run(bug.owner(), Optional.of(bug), seed, LONGEST_TRIAL);
+            BugTrial.Outcome outcome = new BugTrial(trial).run(bug.owner(), Optional.of(bug), seed, LONGEST_TRIAL);
             reached |= outcome.reached();
             double seconds = (System.nanoTime() - start) / (double) TimeUnit.SECONDS.toNanos(1);
             TreeSet<String> found = new TreeSet<>(outcome.signs());

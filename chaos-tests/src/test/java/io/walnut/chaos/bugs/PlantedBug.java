@@ -18,7 +18,7 @@ import java.util.Set;
  * @param name of its rules' file
  * @param faultClass what brings it to light; empty when it shows without any fault
  * @param owner who must find it
- * @param signs by any of which it is found: names of anomalies, {@link Trial}'s words for what else goes wrong
+ * @param signs by any of which it is found: names of anomalies, {@link BugTrial}'s words for what else goes wrong
  */
 record PlantedBug(String name, Optional<FaultClass> faultClass, Owner owner, Set<String> signs) {
     PlantedBug {

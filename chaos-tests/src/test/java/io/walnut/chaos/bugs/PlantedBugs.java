@@ -97,7 +97,7 @@ final class PlantedBugs {
                 // The client repeats the refused batch, which rewinds the sequence, and then those after it.
                 bug("sequence-gap-accepted", QUIET.doing("pipeline"), SKIPPED, REORDERED, DUPLICATE),
                 bug("apply-by-chance", QUIET, DIVERGENT, REPLICAS_DIFFER, LOST),
-                bug("purge-what-logs-need", QUIET.in(SNAPSHOTS), Trial.CANNOT_READ));
+                bug("purge-what-logs-need", QUIET.in(SNAPSHOTS), BugTrial.CANNOT_READ));
     }
 
     /** In clusters whose processes stand still or end. */
@@ -121,25 +121,25 @@ final class PlantedBugs {
                         DUPLICATE,
                         DIVERGENT,
                         REPLICAS_DIFFER),
-                bug("vote-not-persisted", KILL_MAJORITY, KILLED, Trial.DAMAGED),
+                bug("vote-not-persisted", KILL_MAJORITY, KILLED, BugTrial.DAMAGED),
                 bug(
                         "roll-off-by-one",
                         KILL_MAJORITY,
                         KILLED.in(SNAPSHOTS),
-                        Trial.NODE_ENDED,
+                        BugTrial.NODE_ENDED,
                         LOST,
                         DIVERGENT,
-                        Trial.DAMAGED),
+                        BugTrial.DAMAGED),
                 bug(
                         "snapshot-without-tail",
                         SNAPSHOT_INSTALL,
                         QUIET.with(20, 60, "snapshot-install").in(SNAPSHOTS),
-                        Trial.NOT_READY,
-                        Trial.NODE_ENDED,
-                        Trial.CANNOT_READ),
+                        BugTrial.NOT_READY,
+                        BugTrial.NODE_ENDED,
+                        BugTrial.CANNOT_READ),
                 // It is sent nothing of what it is thought to have.
-                bug("lost-log-still-counted", DISK_LOST, QUIET.with(20, 60, "lose-disk"), Trial.NOT_READY),
-                bug("vote-for-a-shorter-log", KILL_MAJORITY, KILLED_AND_PAUSED, LOST, DIVERGENT, Trial.NOT_READY));
+                bug("lost-log-still-counted", DISK_LOST, QUIET.with(20, 60, "lose-disk"), BugTrial.NOT_READY),
+                bug("vote-for-a-shorter-log", KILL_MAJORITY, KILLED_AND_PAUSED, LOST, DIVERGENT, BugTrial.NOT_READY));
     }
 
     /** In clusters whose nodes have a network and a disk of their own each. */
@@ -152,7 +152,7 @@ final class PlantedBugs {
                         KILL_LEADER_STORM,
                         suite("raft-node", "io.walnut.node.raft.RefusedEntriesTest")),
                 // What a leader takes for stored it never sends again.
-                bug("sent-counts-as-stored", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, Trial.NOT_READY),
+                bug("sent-counts-as-stored", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, BugTrial.NOT_READY),
                 bug("failure-answered-as-success", PARTITION_CLIENTS, LEADER_ALONE, LOST, DIVERGENT, DUPLICATE),
                 bug(
                         "altered-message-taken",
@@ -161,8 +161,8 @@ final class PlantedBugs {
                         DIVERGENT,
                         DUPLICATE,
                         TORN_BATCH,
-                        Trial.CANNOT_READ),
-                bug("acknowledge-before-sync", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT, Trial.ENTRIES_LOST),
+                        BugTrial.CANNOT_READ),
+                bug("acknowledge-before-sync", POWER_CUT_ALL, POWER_CUT, LOST, DIVERGENT, BugTrial.ENTRIES_LOST),
                 bug(
                         "unsafe-flush",
                         POWER_CUT_ALL,
@@ -174,7 +174,7 @@ final class PlantedBugs {
                         "snapshot-published-before-sync",
                         POWER_CUT_ALL,
                         POWER_CUT.with(15, 60, "power-cut").in(SNAPSHOTS),
-                        Trial.DAMAGED));
+                        BugTrial.DAMAGED));
     }
 
     /** Of the harness itself. */
@@ -183,7 +183,7 @@ final class PlantedBugs {
                 "chaos-tests", "io.walnut.chaos.check.CheckersAgreeTest", Map.of("walnut.histories", "10000"));
         return List.of(
                 bug("unknown-mapped-to-failed", PAUSE, KILLED_AND_PAUSED, FAILED_APPEND_IS_THERE),
-                bug("final-reads-of-one-node", QUIET, Trial.NOT_CONCLUSIVE),
+                bug("final-reads-of-one-node", QUIET, BugTrial.NOT_CONCLUSIVE),
                 bug("checker-ignores-stale-reads", judges),
                 bug("checker-off-by-one", judges),
                 bug("checker-forgets-lost-records", judges));
@@ -269,11 +269,11 @@ final class PlantedBugs {
     }
 
     private static PlantedBug bug(String name, Suite owner) {
-        return new PlantedBug(name, Optional.empty(), owner, Set.of(Trial.TEST_FAILED));
+        return new PlantedBug(name, Optional.empty(), owner, Set.of(BugTrial.TEST_FAILED));
     }
 
     private static PlantedBug bug(String name, FaultClass faultClass, Suite owner) {
-        return new PlantedBug(name, Optional.of(faultClass), owner, Set.of(Trial.TEST_FAILED));
+        return new PlantedBug(name, Optional.of(faultClass), owner, Set.of(BugTrial.TEST_FAILED));
     }
 
     private static PlantedBug bug(String name, Chaos owner, Object... signs) {
@@ -284,7 +284,7 @@ final class PlantedBugs {
         return new PlantedBug(name, Optional.of(faultClass), owner, names(signs));
     }
 
-    /** Of anomalies, and of what else {@link Trial} has words for. */
+    /** Of anomalies, and of what else {@link BugTrial} has words for. */
     private static Set<String> names(Object... signs) {
         return Arrays.stream(signs).map(Object::toString).collect(Collectors.toSet());
     }

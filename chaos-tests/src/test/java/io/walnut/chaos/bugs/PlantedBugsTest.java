@@ -2,9 +2,9 @@ package io.walnut.chaos.bugs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.chaos.bugs.BugTrial.Outcome;
 import io.walnut.chaos.bugs.PlantedBug.Chaos;
 import io.walnut.chaos.bugs.PlantedBug.Owner;
-import io.walnut.chaos.bugs.Trial.Outcome;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -53,7 +53,7 @@ class PlantedBugsTest {
     @Timeout(3600)
     void withoutABugNothingIsFound(Owner owner) throws Exception {
         Path directory = DIRECTORY.resolve("without-" + Integer.toHexString(owner.hashCode()));
-        Outcome outcome = new Trial(directory).run(owner, Optional.empty(), FIRST_SEED, PATIENCE);
+        Outcome outcome = new BugTrial(directory).run(owner, Optional.empty(), FIRST_SEED, PATIENCE);
         assertThat(outcome.signs()).as(owner + ": " + outcome.text()).isEmpty();
         if (owner instanceof Chaos) {
             Detection.deleteData(directory);

@@ -2,11 +2,11 @@ package io.walnut.chaos.bugs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.chaos.bugs.BugTrial.Outcome;
 import io.walnut.chaos.bugs.PlantedBug.Chaos;
 import io.walnut.chaos.bugs.PlantedBug.Suite;
-import io.walnut.chaos.bugs.Trial.Outcome;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.chaos.run.Backends;
+import io.walnut.chaos.run.ClusterBackends;
 import io.walnut.chaos.workload.Workloads;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -47,7 +47,7 @@ class PlantedRulesTest {
             assertThat(Faults.named(run.faults()))
                     .hasSizeGreaterThanOrEqualTo(run.faults().size());
             assertThat(Workloads.named(run.workload())).isNotNull();
-            assertThat(Backends.named(run.backend())).isNotNull();
+            assertThat(ClusterBackends.named(run.backend())).isNotNull();
         }
         assertThat(Files.readString(bug.rules())).as("says when it was reached").contains("hit()");
     }
@@ -96,12 +96,12 @@ class PlantedRulesTest {
 
         assertThat(detection.caught()).as(detection.text()).isTrue();
         assertThat(detection.reached()).isTrue();
-        assertThat(detection.anomaly()).isEqualTo(Trial.TEST_FAILED);
+        assertThat(detection.anomaly()).isEqualTo(BugTrial.TEST_FAILED);
     }
 
     @Test
     void nothingIsFoundWhereNothingIsPlanted() throws Exception {
-        Outcome outcome = new Trial(directory).run(JUDGE, Optional.empty(), 1, AT_MOST);
+        Outcome outcome = new BugTrial(directory).run(JUDGE, Optional.empty(), 1, AT_MOST);
 
         assertThat(outcome.signs()).as(outcome.text()).isEmpty();
         assertThat(outcome.reached()).isFalse();
@@ -118,6 +118,6 @@ class PlantedRulesTest {
     }
 
     private static PlantedBug bug(String name) {
-        return new PlantedBug(name, Optional.empty(), JUDGE, Set.of(Trial.TEST_FAILED));
+        return new PlantedBug(name, Optional.empty(), JUDGE, Set.of(BugTrial.TEST_FAILED));
     }
 }

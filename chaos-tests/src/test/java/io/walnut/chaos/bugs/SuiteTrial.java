@@ -35,7 +35,7 @@ final class SuiteTrial implements TestExecutionListener {
         if (trial.passed.get() == 0) {
             throw new IllegalStateException("no test of " + args[1] + " has run");
         }
-        Trial.write(trial.result, List.of(), trial.passed + " tests passed");
+        BugTrial.write(trial.result, List.of(), trial.passed + " tests passed");
         System.exit(0);
     }
 
@@ -47,7 +47,7 @@ final class SuiteTrial implements TestExecutionListener {
             try {
                 String why = outcome.getThrowable().map(Throwable::toString).orElse("");
                 outcome.getThrowable().ifPresent(failure -> failure.printStackTrace(System.out));
-                Trial.write(result, List.of(Trial.TEST_FAILED), test.getDisplayName() + ": " + why);
+                BugTrial.write(result, List.of(BugTrial.TEST_FAILED), test.getDisplayName() + ": " + why);
             } catch (IOException e) {
                 throw new UncheckedIOException("the result cannot be written", e);
             }

@@ -235,7 +235,7 @@ class AnomaliesTest {
                 List.of(ok(A, 0, 10, 20), ok(B, 1, 20, 25), finalRead("n1", A, B), last("n2", 0, 2, 0, A), failed)) {
             checker.add(operation);
         }
-        Verdict verdict = checker.judge();
+        HistoryVerdict verdict = checker.judge();
         assertThat(verdict.counts()).isEmpty();
         assertThat(verdict.conclusive()).isFalse();
     }

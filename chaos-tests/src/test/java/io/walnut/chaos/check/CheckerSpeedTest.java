@@ -30,7 +30,7 @@ class CheckerSpeedTest {
         long start = System.nanoTime();
         long records = feed(checker, OPERATIONS - 1, -1);
         checker.add(new Read(after(), Mode.FINAL, "n1", records, List.of(), Operation.UNKNOWN, records));
-        Verdict verdict = checker.judge();
+        HistoryVerdict verdict = checker.judge();
         double seconds = (System.nanoTime() - start) / 1e9;
         System.out.printf(
                 "%,d operations, %,d records: %.1f s, %,.0f operations/s%n",

@@ -48,7 +48,7 @@ class CheckersAgreeTest {
         for (int i = 0; i < HISTORIES; i++) {
             List<Operation> history = spoiled(SEED + i, true);
             boolean explained = SmallHistoryChecker.explains(history);
-            Verdict verdict = linear(history);
+            HistoryVerdict verdict = linear(history);
             if (explained) {
                 assertThat(verdict.broken())
                         .as("seed %d: %s%n%s", SEED + i, verdict, history)
@@ -71,7 +71,7 @@ class CheckersAgreeTest {
         return history;
     }
 
-    private static Verdict linear(List<Operation> history) {
+    private static HistoryVerdict linear(List<Operation> history) {
         HistoryChecker checker = new HistoryChecker();
         history.forEach(checker::add);
         return checker.judge();

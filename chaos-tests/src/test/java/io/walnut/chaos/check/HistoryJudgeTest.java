@@ -29,7 +29,7 @@ class HistoryJudgeTest {
                 continue;
             }
             missedByTheFirstPass++;
-            Verdict verdict = HistoryJudge.judge(file(history));
+            HistoryVerdict verdict = HistoryJudge.judge(file(history));
             assertThat(verdict.counts()).as("seed %d", seed).containsOnlyKeys(Anomaly.UNEXPLAINED);
             assertThat(verdict.searched()).isEqualTo(1);
             assertThat(history)
@@ -41,17 +41,17 @@ class HistoryJudgeTest {
     @Test
     void aLogThatIsTooLargeIsNotSearchedAndThatIsSaid() throws Exception {
         Random random = new Random(1);
-        Verdict small = HistoryJudge.judge(file(RandomHistory.honest(random, 1_000, true)));
+        HistoryVerdict small = HistoryJudge.judge(file(RandomHistory.honest(random, 1_000, true)));
         assertThat(small.broken()).isFalse();
         assertThat(small.trimmed()).hasSize(1);
         assertThat(small.searched()).isEqualTo(1);
 
-        Verdict large = HistoryJudge.judge(file(RandomHistory.honest(random, 3_000, true)));
+        HistoryVerdict large = HistoryJudge.judge(file(RandomHistory.honest(random, 3_000, true)));
         assertThat(large.broken()).isFalse();
         assertThat(large.trimmed()).containsOnlyKeys("log");
         assertThat(large.searched()).isZero();
 
-        Verdict untrimmed = HistoryJudge.judge(file(RandomHistory.honest(random, 100, false)));
+        HistoryVerdict untrimmed = HistoryJudge.judge(file(RandomHistory.honest(random, 100, false)));
         assertThat(untrimmed.trimmed()).isEmpty();
     }
 
@@ -61,7 +61,7 @@ class HistoryJudgeTest {
         assertThat(SmallHistoryChecker.search(history, 10).answer()).isEqualTo(SmallHistoryChecker.Answer.GIVEN_UP);
     }
 
-    private static Verdict linear(List<Operation> history) {
+    private static HistoryVerdict linear(List<Operation> history) {
         HistoryChecker checker = new HistoryChecker();
         history.forEach(checker::add);
         return checker.judge();

@@ -44,7 +44,7 @@ class RulesTest {
     @ParameterizedTest(name = "{0}")
     @CsvFileSource(resources = "rules.txt", delimiter = '|')
     void aHistoryHasExactlyTheExpectedViolations(String name, String expected, String calls) throws IOException {
-        Verdict verdict = judge(calls);
+        HistoryVerdict verdict = judge(calls);
         assertThat(verdict.counts().keySet().stream().map(Anomaly::name))
                 .as("%s: %s", name, verdict.violations())
                 .containsExactlyInAnyOrder(expected.equals("good") ? new String[0] : expected.split(" "));
@@ -59,7 +59,7 @@ class RulesTest {
                 .isTrue();
     }
 
-    private Verdict judge(String calls) throws IOException {
+    private HistoryVerdict judge(String calls) throws IOException {
         List<Operation> history = new ArrayList<>();
         Map<String, NavigableMap<Long, Run>> logs = new TreeMap<>();
         Map<String, Long> starts = new HashMap<>();

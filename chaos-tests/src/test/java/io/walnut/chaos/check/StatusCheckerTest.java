@@ -15,7 +15,7 @@ class StatusCheckerTest {
     void aTermHasOneLeader() {
         Status first = status("n1", 1, 10, 20, 3, true, 7);
         Status second = status("n2", 1, 30, 40, 3, true, 7);
-        Verdict verdict = judge(first, status("n3", 1, 10, 20, 3, false, 7), second);
+        HistoryVerdict verdict = judge(first, status("n3", 1, 10, 20, 3, false, 7), second);
         assertThat(verdict.counts()).containsOnlyKeys(Anomaly.TWO_LEADERS);
         assertThat(verdict.violations().getFirst().witnesses()).containsExactly(first, second);
         assertThat(verdict.violations().getFirst().toString())
@@ -32,7 +32,7 @@ class StatusCheckerTest {
     void theTermOfANodeDoesNotGoBack() {
         Status before = status("n1", 1, 10, 20, 3, false, 7);
         Status after = status("n1", 1, 21, 30, 2, false, 7);
-        Verdict verdict = judge(after, before);
+        HistoryVerdict verdict = judge(after, before);
         assertThat(verdict.counts()).containsOnlyKeys(Anomaly.WENT_BACK);
         assertThat(verdict.violations().getFirst().witnesses()).containsExactly(before, after);
     }
@@ -64,11 +64,11 @@ class StatusCheckerTest {
         return new Status(Call.ok(9, "", invoked, returned), node, started, term, leads, commit);
     }
 
-    private static Verdict judge(Status... statuses) {
+    private static HistoryVerdict judge(Status... statuses) {
         HistoryChecker checker = new HistoryChecker();
         Arrays.stream(statuses).forEach(checker::add);
-        Verdict verdict = checker.judge();
-        List.of(statuses).forEach(checker.witnesses()::look);
+        HistoryVerdict verdict = checker.judge();
+        List.of(statuses).forEach(checker.witnesses()::match);
         return verdict.with(checker.witnesses().violations());
     }
 }

@@ -136,7 +136,7 @@ class WitnessesTest {
         HistoryChecker checker = new HistoryChecker();
         history.forEach(checker::add);
         checker.judge();
-        history.forEach(checker.witnesses()::look);
+        history.forEach(checker.witnesses()::match);
         return checker.witnesses().violations();
     }
 

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.walnut.chaos.cluster.Backend;
 import io.walnut.chaos.cluster.Cluster;
-import io.walnut.chaos.cluster.Outline;
+import io.walnut.chaos.cluster.ClusterBackend;
+import io.walnut.chaos.cluster.ClusterStub;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.Faults;
-import io.walnut.chaos.run.Backends;
+import io.walnut.chaos.run.ClusterBackends;
 import io.walnut.chaos.workload.Workloads;
 import io.walnut.cli.WalnutCli;
 import java.io.PrintWriter;
@@ -34,7 +34,7 @@ class ListCommandTest {
 
         assertThat(list.get("backends").findValuesAsText("name"))
                 .containsExactlyElementsOf(
-                        Backends.all().stream().map(Backend::name).toList());
+                        ClusterBackends.all().stream().map(ClusterBackend::name).toList());
         assertThat(list.get("workloads")).hasSize(Workloads.all().size());
         assertThat(list.get("faults").findValuesAsText("name"))
                 .containsExactlyElementsOf(
@@ -53,7 +53,7 @@ class ListCommandTest {
     void aPersonReadsTheSame() {
         String list = run("chaos", "list");
         assertThat(list).contains("backends", "workloads", "faults", "kill-leader", "on process");
-        Backends.all()
+        ClusterBackends.all()
                 .forEach(backend ->
                         backend.missing().ifPresent(what -> assertThat(list).contains("NOT HERE: " + what)));
     }
@@ -61,13 +61,13 @@ class ListCommandTest {
     /** What is said of a cluster that there is not must be true of one that there is. */
     @Test
     void theOutlineOfABackendIsThatOfItsClusters() throws Exception {
-        for (Backend backend : Backends.all()) {
+        for (ClusterBackend backend : ClusterBackends.all()) {
             if (backend.missing().isPresent()) {
                 continue;
             }
             try (Cluster cluster = backend.create(directory.resolve(backend.name()), 3)) {
                 for (Fault fault : Faults.all()) {
-                    assertThat(fault.possible(new Outline(backend, 3)))
+                    assertThat(fault.possible(new ClusterStub(backend, 3)))
                             .as(fault.name() + " on " + backend.name())
                             .isEqualTo(fault.possible(cluster));
                 }

@@ -75,7 +75,7 @@ class NamespaceClusterTest {
     }
 
     @AfterAll
-    static void giveBack() throws Exception {
+    static void release() throws Exception {
         sockets.values().forEach(DatagramSocket::close);
         if (cluster != null) {
             cluster.close();
@@ -368,7 +368,7 @@ class NamespaceClusterTest {
     void whatADeadHarnessHasLeftIsRemovedByTheNextAndWhatIsInUseIsNot() throws Exception {
         Process ended = new ProcessBuilder("true").start();
         ended.waitFor();
-        Mark dead = new Mark("walnut" + ended.pid() + "a");
+        ResourcePrefix dead = new ResourcePrefix("walnut" + ended.pid() + "a");
         Namespaces namespaces = Namespaces.make(dead, List.of("n1"));
         LoopDisk disk = LoopDisk.make("ext4", scratch.resolve(dead.name() + "-n1.img"), scratch.resolve("dead disk"));
         Process node = new ProcessBuilder(Stream.concat(namespaces.inside("n1").stream(), Stream.of("sleep", "600"))
@@ -389,20 +389,20 @@ class NamespaceClusterTest {
     void whatWasMadeBeforeAFailureIsGivenBack() throws Exception {
         Path directory = Files.createDirectories(scratch.resolve("spoiled"));
         Files.writeString(directory.resolve("n2"), "a file where a directory should be");
-        Mark next = Mark.take();
-        Mark.giveBack(next);
+        ResourcePrefix next = ResourcePrefix.acquire();
+        ResourcePrefix.release(next);
         assertThatThrownBy(() -> NamespaceCluster.create(directory, 3, 1)).hasMessageContaining("n2");
         assertThat(directory.resolve("n1").resolve(next.name() + "-n1.img")).exists();
         assertThat(taken(next)).isEmpty();
     }
 
     /** All that has this name on the machine. */
-    private static List<String> taken(Mark mark) throws IOException {
+    private static List<String> taken(ResourcePrefix prefix) throws IOException {
         String devices = Commands.run("losetup", "--list", "--noheadings", "--output", "BACK-FILE");
         String mounts = Commands.run("findmnt", "--list", "--noheadings", "--output", "SOURCE,TARGET");
         List<String> itsLoops = Commands.run("losetup", "--list", "--noheadings", "--output", "NAME,BACK-FILE")
                 .lines()
-                .filter(line -> line.contains(mark.name()))
+                .filter(line -> line.contains(prefix.name()))
                 .map(line -> line.split(" ", 2)[0])
                 .toList();
         return Stream.of(
@@ -411,24 +411,24 @@ class NamespaceClusterTest {
                         devices.lines(),
                         mounts.lines()
                                 .filter(line -> itsLoops.contains(line.split(" ", 2)[0]))
-                                .map(line -> mark.name() + line))
+                                .map(line -> prefix.name() + line))
                 .flatMap(lines -> lines)
-                .filter(line -> line.contains(mark.name()))
+                .filter(line -> line.contains(prefix.name()))
                 .toList();
     }
 
     @Test
     void namesTellWhoseTheyAre() {
-        Mark mine = Mark.take();
-        Mark other = Mark.take();
+        ResourcePrefix mine = ResourcePrefix.acquire();
+        ResourcePrefix other = ResourcePrefix.acquire();
         assertThat(other).isNotEqualTo(mine);
-        assertThat(Mark.orphan(mine.name() + "-n1")).isFalse();
-        Mark.giveBack(mine);
-        Mark.giveBack(other);
-        assertThat(Mark.orphan(mine.name() + "-n1")).isTrue();
-        assertThat(Mark.orphan("walnut1a-hub")).isFalse();
-        assertThat(Mark.orphan("eth0")).isFalse();
+        assertThat(ResourcePrefix.orphan(mine.name() + "-n1")).isFalse();
+        ResourcePrefix.release(mine);
+        ResourcePrefix.release(other);
+        assertThat(ResourcePrefix.orphan(mine.name() + "-n1")).isTrue();
+        assertThat(ResourcePrefix.orphan("walnut1a-hub")).isFalse();
+        assertThat(ResourcePrefix.orphan("eth0")).isFalse();
         // The largest process id, the longest name of a link.
-        assertThat(new Mark("walnut4194304z").name()).hasSizeLessThanOrEqualTo(15);
+        assertThat(new ResourcePrefix("walnut4194304z").name()).hasSizeLessThanOrEqualTo(15);
     }
 }

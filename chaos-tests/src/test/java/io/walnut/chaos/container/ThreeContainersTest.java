@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.chaos.Await;
-import io.walnut.chaos.container.ContainerCluster.Peers;
+import io.walnut.chaos.container.DockerCluster.Peers;
 import io.walnut.client.Appender;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
@@ -36,7 +36,7 @@ class ThreeContainersTest {
     @Test
     @Timeout(value = 8, unit = TimeUnit.MINUTES)
     void nothingAcknowledgedIsLostWhenNodesDieAndAreCutOff() throws Exception {
-        try (ContainerCluster cluster = new ContainerCluster(DockerEngine.IMAGE, 3, Peers.BY_ADDRESS);
+        try (DockerCluster cluster = new DockerCluster(DockerEngine.IMAGE, 3, Peers.BY_ADDRESS);
                 Walnut walnut = Walnut.builder()
                         .endpoints(cluster.endpoints())
                         .deadline(DEADLINE)
@@ -63,7 +63,7 @@ class ThreeContainersTest {
     @Test
     @Timeout(value = 8, unit = TimeUnit.MINUTES)
     void aMemberThatComesBackElsewhereIsFound() throws Exception {
-        try (ContainerCluster cluster = new ContainerCluster(DockerEngine.IMAGE, 3, Peers.BY_NAME)) {
+        try (DockerCluster cluster = new DockerCluster(DockerEngine.IMAGE, 3, Peers.BY_NAME)) {
             try {
                 cluster.walnut("n1", "seq 1 1000", "append --create " + LOG);
                 String leader = new ObjectMapper()
@@ -93,7 +93,7 @@ class ThreeContainersTest {
     }
 
     /** Number of records appended, all of them acknowledged. Each fault comes while appends are in flight. */
-    private static long appendThroughFaults(ContainerCluster cluster, Walnut walnut) throws Exception {
+    private static long appendThroughFaults(DockerCluster cluster, Walnut walnut) throws Exception {
         try (Appender appender = walnut.appender(LOG)) {
             long sent = send(appender, 0);
 
@@ -137,7 +137,7 @@ class ThreeContainersTest {
     }
 
     /** The node that leads, in its own words: one that is cut off or gone is not asked by the others' memory. */
-    private static String leader(ContainerCluster cluster, Walnut walnut) throws Exception {
+    private static String leader(DockerCluster cluster, Walnut walnut) throws Exception {
         return Await.present(
                 "a node that leads",
                 DEADLINE,
@@ -146,7 +146,7 @@ class ThreeContainersTest {
                         .findFirst());
     }
 
-    private static boolean leads(ContainerCluster cluster, Walnut walnut, String node) {
+    private static boolean leads(DockerCluster cluster, Walnut walnut, String node) {
         try {
             return walnut.status(cluster.endpoint(node)).leaderId().equals(node);
         } catch (WalnutException e) {
@@ -154,7 +154,7 @@ class ThreeContainersTest {
         }
     }
 
-    private static String follower(ContainerCluster cluster, String leader) {
+    private static String follower(DockerCluster cluster, String leader) {
         return cluster.nodes().stream()
                 .filter(node -> !node.equals(leader))
                 .findFirst()

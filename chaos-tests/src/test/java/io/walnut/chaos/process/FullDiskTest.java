@@ -138,7 +138,7 @@ class FullDiskTest {
         assertThat(output(full)).contains("storage=full", "free or add space");
 
         Files.delete(ballast);
-        Await.until(full + " says that it has room", () -> !saysFull(full));
+        Await.until(full + " says that it has free space", () -> !saysFull(full));
         append(LINES, 0);
         assertEverywhere();
     }
@@ -187,12 +187,12 @@ class FullDiskTest {
 
     @Test
     @Tag("slow")
-    void allDisksAreFullAndAppendsAreRefusedUntilThereIsRoom() throws Exception {
+    void allDisksAreFullAndAppendsAreRefusedUntilThereIsFreeSpace() throws Exception {
         append(LINES, 0);
         refusedWhileFull(List.of("n1", "n2", "n3"));
     }
 
-    /** The leader has room, and cannot commit with that alone. */
+    /** The leader has free space, and cannot commit with that alone. */
     @Test
     void aMajorityOfTheDisksIsFull() throws Exception {
         append(LINES, 0);
@@ -247,7 +247,7 @@ class FullDiskTest {
 
     /** Long before the time of a snapshot comes. */
     @Test
-    void aTrimGivesRoomBack() throws Exception {
+    void aTrimFreesSpace() throws Exception {
         byte[] value = "z".repeat(LARGE_LINE).getBytes(StandardCharsets.UTF_8);
         for (int i = 0; i < LARGE_LINES; i++) {
             walnut.append(CONSUMED, Record.of(value));
@@ -259,14 +259,14 @@ class FullDiskTest {
 
         program("trim", CONSUMED, "" + LARGE_LINES).expect(0);
         for (NodeLayout node : cluster.nodes()) {
-            Await.until(node.id() + " says that it has room", () -> !saysFull(node.id()));
+            Await.until(node.id() + " says that it has free space", () -> !saysFull(node.id()));
         }
         append(LINES, 0);
         assertEverywhere();
     }
 
     /**
-     * Who is elected now must still find room for the first entry of its term: without it there would be no reads, nor a trim.
+     * The next leader must still find space for the first entry of its term: without it there would be no reads, nor a trim.
      */
     private void electAnew(List<String> nodes) throws Exception {
         String before = LogContent.leader(walnut);

@@ -41,14 +41,14 @@ class HangingDiskTest {
     @TempDir
     Path directory;
 
-    private final Map<String, LoopDisk> disks = new LinkedHashMap<>();
+    private final Map<String, FreezableDisk> disks = new LinkedHashMap<>();
     private final List<String> appended = new ArrayList<>();
     private LocalCluster cluster;
     private Walnut walnut;
 
     @BeforeEach
     void start(@TempDir Path scratch) throws Exception {
-        LoopDisk.needsMounting(scratch);
+        FreezableDisk.needsMounting(scratch);
         cluster = LocalCluster.create(
                 directory.resolve("cluster"),
                 LocalCluster.Settings.ofNodes(3).heap("256m").with("wal.segment-size", "16MiB"));
@@ -56,7 +56,7 @@ class HangingDiskTest {
         for (NodeLayout node : cluster.nodes()) {
             disks.put(
                     node.id(),
-                    LoopDisk.mount(
+                    FreezableDisk.mount(
                             directory.resolve(node.id() + ".img"), Files.createDirectories(node.dataDirectory())));
         }
         cluster.start();
@@ -69,12 +69,12 @@ class HangingDiskTest {
         if (cluster == null) {
             return;
         }
-        for (LoopDisk disk : disks.values()) {
+        for (FreezableDisk disk : disks.values()) {
             disk.thaw(); // nobody could end a process that waits for it
         }
         walnut.close();
         cluster.close();
-        for (LoopDisk disk : disks.values()) {
+        for (FreezableDisk disk : disks.values()) {
             disk.close();
         }
     }
@@ -115,7 +115,7 @@ class HangingDiskTest {
     void anotherNodeLeadsWhileTheLeadersDiskHangs() throws Exception {
         append(100);
         NodeLayout sick = cluster.node(LogContent.leader(walnut));
-        LoopDisk disk = Objects.requireNonNull(disks.get(sick.id()));
+        FreezableDisk disk = Objects.requireNonNull(disks.get(sick.id()));
 
         disk.freeze();
         long frozenNanos = System.nanoTime();

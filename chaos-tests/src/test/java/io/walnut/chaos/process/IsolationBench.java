@@ -87,7 +87,7 @@ class IsolationBench {
         try (LocalCluster cluster = LocalCluster.create(directory, settings)) {
             cluster.start();
             cluster.awaitReady(Duration.ofMinutes(2));
-            try (DiskProbe disk = new DiskProbe(directory.resolve("probe"));
+            try (DiskStallProbe disk = new DiskStallProbe(directory.resolve("probe"));
                     Walnut writer = cluster.client().build();
                     Walnut reader = cluster.client().build()) {
                 writer.createLog(LOG);

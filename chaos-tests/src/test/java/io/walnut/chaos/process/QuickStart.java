@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
-import io.walnut.chaos.sim.Training;
+import io.walnut.chaos.sim.ClassListWarmUp;
 import io.walnut.cli.local.LocalCluster;
 import java.io.File;
 import java.io.IOException;
@@ -84,7 +84,7 @@ public final class QuickStart implements BeforeAllCallback, AfterAllCallback {
                 "-XX:DumpLoadedClassList=classes",
                 "-cp",
                 CLASS_PATH,
-                Training.class.getName());
+                ClassListWarmUp.class.getName());
         run(
                 home,
                 JAVA,

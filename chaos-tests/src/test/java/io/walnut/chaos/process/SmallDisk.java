@@ -32,7 +32,7 @@ final class SmallDisk implements AutoCloseable {
         return new SmallDisk(mountPoint);
     }
 
-    /** Takes all room but this much, in a file that is not Walnut's. */
+    /** Fills all but this much of the disk, in a file that is not Walnut's. */
     Path fill(long bytesLeft) throws IOException {
         Path ballast = mountPoint.resolve("somebody-elses-file");
         long bytes = Files.getFileStore(mountPoint).getUsableSpace() - bytesLeft;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.chaos.check.HistoryJudge;
-import io.walnut.chaos.check.Verdict;
+import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.Nemesis;
 import io.walnut.chaos.history.Call;
@@ -80,7 +80,7 @@ class RunReportTest {
         assertThat(report.result().verdict().violations())
                 .isNotEmpty()
                 .allSatisfy(violation -> assertThat(text)
-                        .contains(violation.anomaly().name(), violation.text(), Words.of(violation.anomaly())));
+                        .contains(violation.anomaly().name(), violation.text(), ReportText.of(violation.anomaly())));
         assertThat(text).contains("final read").contains("append ");
         assertThat(Files.readString(report.directory().page())).contains("class=\"call append marked\"");
         JsonNode results = results(report);
@@ -147,7 +147,7 @@ class RunReportTest {
     }
 
     @Test
-    void clientsThatWaitedLongerThanPromised() throws Exception {
+    void clientsThatWaitedLongerThanTheBound() throws Exception {
         RunReport late = report(false, "", List.of(), FAULTS, List.of("pause-one: no append for 9 s"));
         late.write();
 
@@ -171,7 +171,7 @@ class RunReportTest {
             String brokenOff,
             List<String> skipped,
             List<Nemesis.Injected> faults,
-            List<String> brokenPromises)
+            List<String> exceededBounds)
             throws IOException {
         String pages = System.getProperty("walnut.pages");
         RunDirectory directory = RunDirectory.create(
@@ -180,7 +180,7 @@ class RunReportTest {
         Files.writeString(directory.faults(), "");
         Liveness liveness = new Liveness(faults);
         Events.play(directory.history(), liveness);
-        Verdict verdict = judge(directory.history());
+        HistoryVerdict verdict = judge(directory.history());
         ChaosRun.Result result = new ChaosRun.Result(
                 verdict,
                 verdict.operations(),
@@ -189,7 +189,7 @@ class RunReportTest {
                 skipped,
                 List.of(),
                 List.of(),
-                brokenPromises,
+                exceededBounds,
                 liveness.outages(),
                 brokenOff,
                 directory.history());
@@ -202,7 +202,7 @@ class RunReportTest {
                 null,
                 List.of("kill-leader", "partition-halves", "pause-one", "kill-all"),
                 List.of(),
-                brokenPromises.isEmpty() ? null : Duration.ofSeconds(60),
+                exceededBounds.isEmpty() ? null : Duration.ofSeconds(60),
                 "good");
         return new RunReport(
                 directory,
@@ -213,7 +213,7 @@ class RunReportTest {
                 Map.of("anomalies", verdict.counts()));
     }
 
-    private static Verdict judge(Path history) throws IOException {
+    private static HistoryVerdict judge(Path history) throws IOException {
         return HistoryJudge.judge(history);
     }
 

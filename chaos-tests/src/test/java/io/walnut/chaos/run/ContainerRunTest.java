@@ -28,7 +28,7 @@ class ContainerRunTest {
 
     @BeforeEach
     void needsADockerEngine() {
-        Optional<String> missing = Backends.named(ContainerCluster.KIND).missing();
+        Optional<String> missing = ClusterBackends.named(ContainerCluster.KIND).missing();
         if (missing.isPresent()) {
             Prerequisites.missing("the runs on containers cannot run: " + missing.get());
         }
@@ -36,9 +36,9 @@ class ContainerRunTest {
 
     @Test
     @Timeout(value = 8, unit = TimeUnit.MINUTES)
-    void containersUnderFaultsKeepTheirPromise() throws Exception {
-        try (Cluster cluster = Backends.named(ContainerCluster.KIND).create(directory.resolve("cluster"), 3)) {
-            ChaosRun.Result result = PromisedRun.on(
+    void containersUnderFaultsKeepTheirGuarantees() throws Exception {
+        try (Cluster cluster = ClusterBackends.named(ContainerCluster.KIND).create(directory.resolve("cluster"), 3)) {
+            ChaosRun.Result result = CheckedRun.on(
                     cluster,
                     directory,
                     SEED,
@@ -54,7 +54,7 @@ class ContainerRunTest {
     @Timeout(value = 3, unit = TimeUnit.MINUTES)
     void aPausedNodeIsKilledWithoutRunningAgain() throws Exception {
         try (var cluster =
-                (ContainerCluster) Backends.named(ContainerCluster.KIND).create(directory.resolve("one"), 1)) {
+                (ContainerCluster) ClusterBackends.named(ContainerCluster.KIND).create(directory.resolve("one"), 1)) {
             Cluster.Node node = cluster.nodes().getFirst();
             cluster.start(node);
             cluster.awaitReady(Duration.ofMinutes(1));

@@ -21,12 +21,12 @@ class InProcessRunTest {
     Path directory;
 
     @Test
-    void aClusterWhoseMessagesAreLateLostAndDoubledKeepsItsPromise() throws Exception {
-        try (Cluster cluster = Backends.named("in-process").create(directory.resolve("cluster"), NODES, SEED)) {
+    void aClusterWhoseMessagesAreLateLostAndDoubledKeepsItsGuarantees() throws Exception {
+        try (Cluster cluster = ClusterBackends.named("in-process").create(directory.resolve("cluster"), NODES, SEED)) {
             List<Fault> possible = Faults.all().stream()
                     .filter(fault -> fault.possible(cluster))
                     .toList();
-            PromisedRun.on(cluster, directory, SEED, SECONDS, possible, Duration.ofSeconds(4));
+            CheckedRun.on(cluster, directory, SEED, SECONDS, possible, Duration.ofSeconds(4));
         }
     }
 }

@@ -42,9 +42,9 @@ class LongFaultTest {
         "partition-all, 240, append-read",
         "disk-used-up, 60, tail",
     })
-    void theClusterKeepsItsPromises(String fault, int seconds, String workload) throws Exception {
+    void theClusterKeepsItsGuarantees(String fault, int seconds, String workload) throws Exception {
         ChaosRun.Result result;
-        try (Cluster cluster = Backends.named(NamespaceCluster.KIND).create(directory.resolve("cluster"), 3)) {
+        try (Cluster cluster = ClusterBackends.named(NamespaceCluster.KIND).create(directory.resolve("cluster"), 3)) {
             ChaosRun.Settings settings = new ChaosRun.Settings(
                     SEED,
                     Duration.ofSeconds(1), // one fault
@@ -59,7 +59,7 @@ class LongFaultTest {
             result = new ChaosRun(cluster, settings, directory).run();
         }
         System.out.println(result);
-        assertThat(result.brokenPromises()).isEmpty();
+        assertThat(result.exceededBounds()).isEmpty();
         assertThat(result.verdict().violations()).isEmpty();
         assertThat(result.good()).isTrue();
     }

@@ -34,7 +34,7 @@ class NamespaceRunTest {
     }
 
     @Test
-    void aClusterOnNetworksAndDisksOfItsOwnKeepsItsPromise() throws Exception {
+    void aClusterOnNetworksAndDisksOfItsOwnKeepsItsGuarantees() throws Exception {
         run(Long.getLong("walnut.seconds", 30));
     }
 
@@ -51,8 +51,8 @@ class NamespaceRunTest {
     }
 
     private ChaosRun.Result run(long seconds) throws Exception {
-        try (Cluster cluster = Backends.named(NamespaceCluster.KIND).create(directory.resolve("cluster"), 3)) {
-            return PromisedRun.on(cluster, directory, SEED, seconds, Faults.all(), PERIOD);
+        try (Cluster cluster = ClusterBackends.named(NamespaceCluster.KIND).create(directory.resolve("cluster"), 3)) {
+            return CheckedRun.on(cluster, directory, SEED, seconds, Faults.all(), PERIOD);
         }
     }
 }

@@ -18,9 +18,9 @@ class ProcessRunTest {
     Path directory;
 
     @Test
-    void aClusterUnderKillsAndPausesKeepsItsPromise() throws Exception {
+    void aClusterUnderKillsAndPausesKeepsItsGuarantees() throws Exception {
         try (Cluster cluster = new ProcessCluster(directory.resolve("cluster"), 3)) {
-            PromisedRun.on(cluster, directory, SEED, SECONDS, Faults.all(), Duration.ofSeconds(8));
+            CheckedRun.on(cluster, directory, SEED, SECONDS, Faults.all(), Duration.ofSeconds(8));
         }
     }
 }

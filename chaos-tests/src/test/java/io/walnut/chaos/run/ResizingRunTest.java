@@ -38,11 +38,11 @@ class ResizingRunTest {
 
     @Test
     void nothingIsLostBetweenThreeAndFiveMembers(@TempDir Path directory) throws Exception {
-        try (Cluster cluster = Backends.named(BACKEND).create(directory.resolve("cluster"), 5, SEED)) {
+        try (Cluster cluster = ClusterBackends.named(BACKEND).create(directory.resolve("cluster"), 5, SEED)) {
             Resizing resizing = new Resizing(Faults.named(List.of("partition")).stream()
                     .filter(fault -> fault.possible(cluster))
                     .toList());
-            PromisedRun.on(cluster, directory, SEED, SECONDS, List.of(resizing), Duration.ofSeconds(1));
+            CheckedRun.on(cluster, directory, SEED, SECONDS, List.of(resizing), Duration.ofSeconds(1));
             System.out.println(resizing.changes + " changes of the members");
             assertThat(resizing.changes).isGreaterThanOrEqualTo(4);
         }

@@ -31,7 +31,7 @@ class ServiceRunTest {
                 1,
                 Pace.pausing(Duration.ZERO),
                 List.of());
-        try (Cluster cluster = Backends.named("in-process").create(directory.resolve("cluster"), 3, 1)) {
+        try (Cluster cluster = ClusterBackends.named("in-process").create(directory.resolve("cluster"), 3, 1)) {
             ChaosRun.Result result = new ChaosRun(cluster, settings, directory).run();
             assertThat(result.good()).as("%s", result).isTrue();
             assertThat(result.verdict().logs()).isEqualTo(13);

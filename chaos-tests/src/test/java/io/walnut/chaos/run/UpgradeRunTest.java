@@ -27,7 +27,7 @@ class UpgradeRunTest {
                 directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3).with("snapshot.every", "5s"));
         try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.home())) {
             var faults = Faults.named(List.of("upgrade", "kill-leader", "pause-leader"));
-            PromisedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10));
+            CheckedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10));
             assertThat(cluster.old()).as("nodes that were not upgraded").isEmpty();
         }
     }

@@ -34,14 +34,14 @@ class PeerGateTest {
             AppendEntriesRequestProto.newBuilder().setServerRequest(FROM_N1).build();
 
     private final SimNet net = new SimNet(1);
-    private final Later later = new Later();
-    private final PeerGate gate = new PeerGate("n2", net, later);
+    private final DelayedExecutor delayed = new DelayedExecutor();
+    private final PeerGate gate = new PeerGate("n2", net, delayed);
 
     private final AtomicInteger served = new AtomicInteger();
 
     @AfterEach
     void close() {
-        later.close();
+        delayed.close();
     }
 
     private CompletableFuture<MessageLite> send(MessageLite request) {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
 import io.walnut.chaos.check.HistoryJudge;
-import io.walnut.chaos.check.Verdict;
+import io.walnut.chaos.check.HistoryVerdict;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.Cluster.Node;
 import io.walnut.chaos.cluster.Leader;
@@ -62,7 +62,7 @@ class OutcomesOfAClusterTest {
                 new FinalReadsOfAll(cluster, walnut, recorder).read();
             }
         }
-        Verdict verdict = HistoryJudge.judge(file);
+        HistoryVerdict verdict = HistoryJudge.judge(file);
         assertThat(verdict.violations()).as("%s", calls).isEmpty();
         assertThat(verdict.conclusive()).isTrue();
     }
@@ -170,7 +170,7 @@ class OutcomesOfAClusterTest {
 
     private record FinalReadsOfAll(Cluster cluster, Walnut walnut, Recorder recorder) {
         void read() throws Exception {
-            FinalReads reads = new FinalReads(walnut, recorder, READY);
+            FinalReader reads = new FinalReader(walnut, recorder, READY);
             for (Node node : cluster.nodes()) {
                 reads.read(LOG, node);
             }

@@ -6,12 +6,12 @@ import io.walnut.chaos.cluster.Disks;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NodeFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import java.io.IOException;
 import java.util.List;
 
 /** Fills the nodes' disks to the last block, with files that are not Walnut's, and deletes those when it is healed. */
-public record DiskFullFault(Victims victims) implements NodeFault<Disks> {
+public record DiskFullFault(NodeSelection victims) implements NodeFault<Disks> {
     public static List<Fault> all() {
         return NodeFault.forEachVictims(DiskFullFault::new);
     }

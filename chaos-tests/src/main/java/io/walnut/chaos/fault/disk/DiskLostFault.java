@@ -7,7 +7,7 @@ import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -38,7 +38,7 @@ public final class DiskLostFault extends NamedFault {
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         hit = Optional.of(node);
         cluster.ability(Processes.class).orElseThrow().kill(node);
         return List.of(node.id());

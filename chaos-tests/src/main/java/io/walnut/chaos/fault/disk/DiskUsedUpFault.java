@@ -7,7 +7,7 @@ import io.walnut.chaos.cluster.Leader;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -44,7 +44,7 @@ public final class DiskUsedUpFault extends NamedFault {
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException {
         Optional<Node> leader = Leader.of(cluster);
-        Node node = Victims.anotherThan(leader, cluster, random);
+        Node node = NodeSelection.anotherThan(leader, cluster, random);
         if (leader.isEmpty()) {
             return List.of();
         }

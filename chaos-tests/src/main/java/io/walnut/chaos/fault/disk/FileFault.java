@@ -7,7 +7,7 @@ import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -56,7 +56,7 @@ public final class FileFault extends NamedFault {
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         Path directory = cluster.ability(DataFiles.class).orElseThrow().directory(node);
         cluster.ability(Processes.class).orElseThrow().kill(node);
         List<Path> found = new ArrayList<>(files.in(directory));
@@ -76,7 +76,7 @@ public final class FileFault extends NamedFault {
     @Override
     public void heal(Cluster cluster) throws IOException, InterruptedException {
         if (hit.isPresent()) {
-            Wholeness.await(cluster);
+            RepairWait.await(cluster);
             hit = Optional.empty();
         }
     }

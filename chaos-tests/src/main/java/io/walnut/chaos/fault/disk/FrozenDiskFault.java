@@ -6,8 +6,8 @@ import io.walnut.chaos.cluster.Disks;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Promise;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
+import io.walnut.chaos.fault.RecoveryBound;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -24,8 +24,8 @@ public final class FrozenDiskFault extends NamedFault {
     }
 
     @Override
-    public Optional<Promise> promise() {
-        return Optional.of(Promise.THROUGHOUT);
+    public Optional<RecoveryBound> recoveryBound() {
+        return Optional.of(RecoveryBound.THROUGHOUT);
     }
 
     /** Comes alone, because a process that waits for its disk cannot be killed. */
@@ -36,7 +36,7 @@ public final class FrozenDiskFault extends NamedFault {
 
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException {
-        Node leader = Victims.LEADER.of(cluster, random).getFirst();
+        Node leader = NodeSelection.LEADER.of(cluster, random).getFirst();
         cluster.ability(Disks.class).orElseThrow().freeze(leader);
         return List.of(leader.id());
     }

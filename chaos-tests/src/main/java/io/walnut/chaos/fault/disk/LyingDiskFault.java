@@ -6,7 +6,7 @@ import io.walnut.chaos.cluster.Disks;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
@@ -46,7 +46,7 @@ public final class LyingDiskFault extends NamedFault {
     /** Hits a node once it reports records as durable that are not. */
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         Disks disks = cluster.ability(Disks.class).orElseThrow();
         disks.startLying(node);
         try (Walnut walnut = Walnut.builder()

@@ -7,7 +7,7 @@ import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -77,7 +77,7 @@ public final class RewriteFault extends NamedFault {
     @Override
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
         begun = true;
-        try (Walnut walnut = Wholeness.connect(cluster)) {
+        try (Walnut walnut = RepairWait.connect(cluster)) {
             walnut.createLogIfAbsent(KEPT);
             return action.run(cluster, walnut, random);
         } catch (WalnutException e) {
@@ -88,7 +88,7 @@ public final class RewriteFault extends NamedFault {
     @Override
     public void heal(Cluster cluster) throws IOException, InterruptedException {
         if (begun) {
-            Wholeness.await(cluster);
+            RepairWait.await(cluster);
             begun = false;
         }
     }
@@ -117,9 +117,10 @@ public final class RewriteFault extends NamedFault {
     /** Kills the node that repairs, or one that it may be fetching from. */
     private static List<String> repair(Cluster cluster, Walnut walnut, Random random)
             throws IOException, InterruptedException {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
-        Node victim =
-                random.nextBoolean() ? node : Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
+        Node victim = random.nextBoolean()
+                ? node
+                : NodeSelection.ONE.of(cluster, random).getFirst();
         String mark = mark(walnut, random);
         if (!isEverywhere(cluster, walnut, random)) {
             return List.of();
@@ -140,7 +141,7 @@ public final class RewriteFault extends NamedFault {
 
     private static List<String> clean(Cluster cluster, Walnut walnut, Random random)
             throws IOException, InterruptedException {
-        Node node = Victims.ONE.of(cluster, random).getFirst();
+        Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         walnut.createLogIfAbsent(DEAD);
         for (int i = 0; i < DEAD_RECORDS; i++) {
             if (i % 10 == 0) {

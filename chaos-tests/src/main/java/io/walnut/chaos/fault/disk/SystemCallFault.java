@@ -8,8 +8,8 @@ import io.walnut.chaos.cluster.Processes;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Promise;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
+import io.walnut.chaos.fault.RecoveryBound;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -42,7 +42,7 @@ public final class SystemCallFault extends NamedFault {
     private static final int CHECK_EVERY_MS = 100;
     private static final int DETACH_SECONDS = 10;
 
-    private final Victims victims;
+    private final NodeSelection victims;
     private final String calls;
     private final String injection;
     /** Whether to hit calls on any file, not only on the data files that exist when the fault begins. */
@@ -50,12 +50,17 @@ public final class SystemCallFault extends NamedFault {
 
     private final Map<Node, Process> tracers = new LinkedHashMap<>();
 
-    private SystemCallFault(String name, FaultClass faultClass, Victims victims, String calls, String injection) {
+    private SystemCallFault(String name, FaultClass faultClass, NodeSelection victims, String calls, String injection) {
         this(name, faultClass, victims, calls, injection, false);
     }
 
     private SystemCallFault(
-            String name, FaultClass faultClass, Victims victims, String calls, String injection, boolean anyFile) {
+            String name,
+            FaultClass faultClass,
+            NodeSelection victims,
+            String calls,
+            String injection,
+            boolean anyFile) {
         super(name, faultClass);
         this.anyFile = anyFile;
         this.victims = victims;
@@ -66,33 +71,38 @@ public final class SystemCallFault extends NamedFault {
     /** Delays each write and sync of a random node, also in new segments, which a busy node starts every second. */
     public static Fault slowDisk(Duration delay) {
         String injection = "delay_enter=" + TimeUnit.MICROSECONDS.convert(delay);
-        return new SystemCallFault("slow-disk-one", FaultClass.SLOW_DISK, Victims.ONE, DISK, injection, true);
+        return new SystemCallFault("slow-disk-one", FaultClass.SLOW_DISK, NodeSelection.ONE, DISK, injection, true);
     }
 
     /** Like {@link #slowDisk}, at the leader. */
     public static Fault slowLeader(Duration delay) {
         String injection = "delay_enter=" + TimeUnit.MICROSECONDS.convert(delay);
-        return new SystemCallFault("slow-disk-leader", FaultClass.SLOW_DISK, Victims.LEADER, DISK, injection, true);
+        return new SystemCallFault(
+                "slow-disk-leader", FaultClass.SLOW_DISK, NodeSelection.LEADER, DISK, injection, true);
     }
 
     public static List<Fault> all() {
         return List.of(
                 // Only the first call of each thread fails, so that the next one succeeds.
                 new SystemCallFault(
-                        "sync-error-leader", FaultClass.SYNC_ERROR, Victims.LEADER, SYNCS, "error=EIO:when=1"),
-                new SystemCallFault("sync-error-one", FaultClass.SYNC_ERROR, Victims.ONE, SYNCS, "error=EIO:when=1"),
-                new SystemCallFault("write-error-leader", FaultClass.WRITE_ERROR, Victims.LEADER, WRITES, "error=EIO"),
-                new SystemCallFault("write-error-one", FaultClass.WRITE_ERROR, Victims.ONE, WRITES, "error=EIO:when=3"),
-                new SystemCallFault("read-error-leader", FaultClass.READ_ERROR, Victims.LEADER, READS, "error=EIO"),
-                new SystemCallFault("slow-disk-leader", FaultClass.SLOW_DISK, Victims.LEADER, DISK, SLOW),
-                new SystemCallFault("slow-disk-one", FaultClass.SLOW_DISK, Victims.ONE, DISK, SLOW),
-                new SystemCallFault("slow-disk-all", FaultClass.SLOW_DISK, Victims.ALL, DISK, SLOW),
-                new SystemCallFault("hung-disk-leader", FaultClass.HUNG_DISK, Victims.LEADER, DISK, HUNG));
+                        "sync-error-leader", FaultClass.SYNC_ERROR, NodeSelection.LEADER, SYNCS, "error=EIO:when=1"),
+                new SystemCallFault(
+                        "sync-error-one", FaultClass.SYNC_ERROR, NodeSelection.ONE, SYNCS, "error=EIO:when=1"),
+                new SystemCallFault(
+                        "write-error-leader", FaultClass.WRITE_ERROR, NodeSelection.LEADER, WRITES, "error=EIO"),
+                new SystemCallFault(
+                        "write-error-one", FaultClass.WRITE_ERROR, NodeSelection.ONE, WRITES, "error=EIO:when=3"),
+                new SystemCallFault(
+                        "read-error-leader", FaultClass.READ_ERROR, NodeSelection.LEADER, READS, "error=EIO"),
+                new SystemCallFault("slow-disk-leader", FaultClass.SLOW_DISK, NodeSelection.LEADER, DISK, SLOW),
+                new SystemCallFault("slow-disk-one", FaultClass.SLOW_DISK, NodeSelection.ONE, DISK, SLOW),
+                new SystemCallFault("slow-disk-all", FaultClass.SLOW_DISK, NodeSelection.ALL, DISK, SLOW),
+                new SystemCallFault("hung-disk-leader", FaultClass.HUNG_DISK, NodeSelection.LEADER, DISK, HUNG));
     }
 
     @Override
-    public Optional<Promise> promise() {
-        return faultClass() == FaultClass.HUNG_DISK ? Optional.of(Promise.THROUGHOUT) : Optional.empty();
+    public Optional<RecoveryBound> recoveryBound() {
+        return faultClass() == FaultClass.HUNG_DISK ? Optional.of(RecoveryBound.THROUGHOUT) : Optional.empty();
     }
 
     @Override

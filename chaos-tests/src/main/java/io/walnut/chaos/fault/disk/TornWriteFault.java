@@ -12,7 +12,7 @@ import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.LinkFault;
 import io.walnut.chaos.fault.NamedFault;
-import io.walnut.chaos.fault.Victims;
+import io.walnut.chaos.fault.NodeSelection;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -54,7 +54,7 @@ public final class TornWriteFault extends NamedFault {
     public List<String> begin(Cluster cluster, Random random) throws IOException, InterruptedException {
         Optional<Node> leader = Leader.of(cluster);
         Processes processes = cluster.ability(Processes.class).orElseThrow();
-        Node node = Victims.anotherThan(leader, cluster, random);
+        Node node = NodeSelection.anotherThan(leader, cluster, random);
         if (leader.isEmpty() || processes.pid(node).isEmpty()) {
             return List.of();
         }

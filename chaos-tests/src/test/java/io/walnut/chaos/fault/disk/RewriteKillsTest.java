@@ -28,7 +28,7 @@ class RewriteKillsTest {
         Random random = new Random(SEED);
         List<Fault> faults = Faults.named(List.of("repair-killed", "clean-killed"));
         try (Cluster cluster = new ProcessCluster(directory.resolve("cluster"), 3)) {
-            Wholeness.await(cluster);
+            RepairWait.await(cluster);
             int kills = 0;
             for (int round = 0; kills < KILLS; round++) {
                 assertThat(round).as("rounds with seed " + SEED).isLessThan(3 * KILLS / 2);

@@ -1,0 +1,35 @@
+package io.walnut.chaos.cluster;
+
+import io.walnut.chaos.cluster.network.Network;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Set;
+
+/** A kind of cluster that a run can create. */
+public interface ClusterBackend {
+    /** Returns the name that selects this backend. */
+    String name();
+
+    /** Returns a description in one sentence. */
+    String text();
+
+    /** Returns what this machine lacks for this backend, and how to get it; empty if it lacks nothing. */
+    Optional<String> missing();
+
+    /** Returns the abilities of such a cluster, and the types of {@link Network.Trouble} that its network can make. */
+    Set<Class<?>> abilities();
+
+    /**
+     * Creates a cluster without starting its nodes.
+     *
+     * @param directory for everything that the cluster writes; absent or empty
+     * @param seed of the cluster's random choices, such as some settings of its nodes
+     */
+    Cluster create(Path directory, int nodes, long seed) throws IOException;
+
+    /** Creates a cluster with the seed 0. */
+    default Cluster create(Path directory, int nodes) throws IOException {
+        return create(directory, nodes, 0);
+    }
+}
