@@ -18,7 +18,7 @@
   <logger name="org.apache.ratis.util.LifeCycle" level="${WALNUT_RAFT_LOG_LEVEL:-OFF}"/>
   <!-- It reports clients that hang up, with a stack trace for each. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>
-  <!-- And this one each malformed message, which any stranger can send. -->
+  <!-- And this one each malformed message, which anyone can send without credentials. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerStream" level="ERROR"/>
   <!-- ReportingExporter says the same without a stack trace every few seconds. -->
   <logger name="io.opentelemetry.exporter.otlp.internal.HttpExporter" level="OFF"/>

@@ -70,7 +70,7 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
                         .build(),
                 (call, headers) -> {
                     ClientConnection connection = ClientConnection.of(call);
-                    GatedConnection socket = connection.visitor;
+                    GatedConnection socket = connection.socket;
                     try {
                         Caller caller = socket.identify(headers.get(AUTHORIZATION));
                         if (rule != CallRule.OPEN || caller.may(Permission.STATUS, "")) {

@@ -39,7 +39,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
     private static final int WEIGH_EVERY_BYTES_PER_CALL = 1 << 10;
 
-    final GatedConnection visitor;
+    final GatedConnection socket;
     private final Channel channel;
     private final ClientPort port;
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
@@ -52,8 +52,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     /** Owned by the channel's thread. */
     private boolean weighsLater;
 
-    ClientConnection(GatedConnection visitor, Channel channel, ClientPort port) {
-        this.visitor = visitor;
+    ClientConnection(GatedConnection socket, Channel channel, ClientPort port) {
+        this.socket = socket;
         this.channel = channel;
         this.port = port;
     }
@@ -69,11 +69,11 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
 
     /** Counts the current call until it ends. */
     void begin(ServerCall<?, ?> call) throws ServiceException {
-        int limit = visitor.isStranger() ? ClientPort.STRANGER_CALLS : port.mostCalls;
+        int limit = socket.isUnauthenticated() ? ClientPort.UNAUTHENTICATED_CALLS : port.mostCalls;
         if (calls.size() >= limit) {
             throw ServiceException.of(
                     Code.OVERLOADED,
-                    visitor.refused(
+                    socket.refused(
                             CallContexts.nameOf(call),
                             new AccessRefusedException("the connection has " + limit
                                     + " open calls (limits.connection-calls); end some, or open another connection")));
@@ -143,8 +143,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
                             1,
                             TimeUnit.SECONDS);
         }
-        if (hasRefused && weight <= WEIGH_EVERY_BYTES && visitor.isStranger()) {
-            visitor.discarded();
+        if (hasRefused && weight <= WEIGH_EVERY_BYTES && socket.isUnauthenticated()) {
+            socket.discarded();
         }
         port.weighed(this, weight);
     }
@@ -163,7 +163,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
                 });
             }
         } catch (Http2Exception e) {
-            throw new AssertionError("only the visitor could throw it", e);
+            throw new AssertionError("only the callback could throw it", e);
         }
         return bytes[0];
     }

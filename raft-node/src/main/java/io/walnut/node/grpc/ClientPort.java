@@ -34,7 +34,7 @@ import java.util.function.Predicate;
 /** The sockets below the gRPC server, and their limits. gRPC sees plaintext, because the {@link ConnectionGate} does the TLS. Thread-safe. */
 final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     /** Open health checks of a connection without credentials. */
-    static final int STRANGER_CALLS = 16;
+    static final int UNAUTHENTICATED_CALLS = 16;
 
     /**
      * Larger than the largest batch that a cluster can be configured to accept. {@link OversizeFilter} discards larger messages
@@ -47,7 +47,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
 
     final int mostCalls;
     private final long mostBytes;
-    private final ConnectionGate door;
+    private final ConnectionGate gate;
     private final PortThreads threads;
     /** By remote and local address, which is all that gRPC tells of a socket. */
     private final Map<List<SocketAddress>, ClientConnection> connections = new ConcurrentHashMap<>();
@@ -60,9 +60,9 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     ClientPort(SecurityConfig limits, long mostBytes, AccessControl guard, NodeMetrics metrics) {
         this.mostCalls = limits.connectionCalls();
         this.mostBytes = mostBytes;
-        this.door = new ConnectionGate(guard, "client", "h2", limits.connections());
+        this.gate = new ConnectionGate(guard, "client", "h2", limits.connections());
         this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
-        metrics.gauge("walnut_connections_open", door::connections);
+        metrics.gauge("walnut_connections_open", gate::connections);
         metrics.gauge("walnut_connections_held_bytes", this::heldBytes);
     }
 
@@ -112,7 +112,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     }
 
     private void enter(Channel channel) {
-        ClientConnection connection = new ClientConnection(door.enter(channel), channel, this);
+        ClientConnection connection = new ClientConnection(gate.accept(channel), channel, this);
         channel.pipeline().addFirst(connection);
         List<SocketAddress> ends = Arrays.asList(channel.remoteAddress(), channel.localAddress());
         if (connections.putIfAbsent(ends, connection) != null) {
@@ -133,11 +133,11 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
                 socket.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR), socket.get(Grpc.TRANSPORT_ATTR_LOCAL_ADDR))));
         connection.limitMessages(MAX_MESSAGE_BYTES);
         try {
-            Caller caller = connection.visitor.identify(null);
+            Caller caller = connection.socket.identify(null);
             caller.require(Permission.STATUS, "");
-            connection.visitor.admit(caller);
+            connection.socket.admit(caller);
         } catch (AccessRefusedException e) {
-            // It stays a stranger. Its calls bring a token, or are told the reason.
+            // It stays unauthenticated. Each call must bring a token, or is refused with the reason.
         }
         return socket.toBuilder().set(ClientConnection.KEY, connection).build();
     }
@@ -151,10 +151,10 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
             if (total <= mostBytes) {
                 return;
             }
-            heaviest = toClose(weights, each -> each.visitor.isStranger(), total - mostBytes);
+            heaviest = toClose(weights, each -> each.socket.isUnauthenticated(), total - mostBytes);
         }
         if (heaviest.equals(connection)) {
-            connection.visitor.expel(
+            connection.socket.evict(
                     "waiting requests and unread answers take more than " + (mostBytes >> 20)
                             + " MiB, and this connection has the most or no credentials; use fewer calls at once, or give the node a larger heap");
         } else {
@@ -162,19 +162,19 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
         }
     }
 
-    /** Returns the heaviest stranger if closing strangers can free the excess, and otherwise the heaviest of all. */
-    static <T> T toClose(Map<T, Long> weights, Predicate<T> isStranger, long excess) {
-        var strangers = weights.entrySet().stream()
-                .filter(each -> isStranger.test(each.getKey()))
+    /** Returns the heaviest unauthenticated connection if closing such connections frees the excess, otherwise the heaviest of all. */
+    static <T> T toClose(Map<T, Long> weights, Predicate<T> isUnauthenticated, long excess) {
+        var unauthenticated = weights.entrySet().stream()
+                .filter(each -> isUnauthenticated.test(each.getKey()))
                 .toList();
-        boolean enough = strangers.stream().mapToLong(Map.Entry::getValue).sum() >= excess;
-        return Collections.max(enough ? strangers : weights.entrySet(), Map.Entry.comparingByValue())
+        boolean enough = unauthenticated.stream().mapToLong(Map.Entry::getValue).sum() >= excess;
+        return Collections.max(enough ? unauthenticated : weights.entrySet(), Map.Entry.comparingByValue())
                 .getKey();
     }
 
     @Override
     public void close() {
-        door.close();
+        gate.close();
         threads.close();
     }
 }

@@ -27,7 +27,7 @@ final class RequestParser<Q> implements MethodDescriptor.Marshaller<RequestParse
     /** Enough for the largest AppendAll. */
     static final int MOST_FIELDS = 65_536;
 
-    /** For health checks and reflection. Strangers may call the former, and gzip makes a large request cheap for them. */
+    /** For health checks and reflection. Health checks need no credentials, and gzip makes a large request cheap to send. */
     private static final int SMALL_BYTES = 2 << 10;
     /** What an append may have besides its records. It stays in memory with them, but no budget counts it. */
     private static final int ENVELOPE_BYTES = 16 << 10;

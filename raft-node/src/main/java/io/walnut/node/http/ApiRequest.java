@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** A request of Netty, as the API sees it. */
-record ApiRequest(HttpRequest request, String target, GatedConnection visitor, Channel channel) implements Request {
+record ApiRequest(HttpRequest request, String target, GatedConnection socket, Channel channel) implements Request {
     @Override
     public String method() {
         return request.method().name();
@@ -23,17 +23,17 @@ record ApiRequest(HttpRequest request, String target, GatedConnection visitor, C
 
     @Override
     public Caller caller() throws AccessRefusedException {
-        return visitor.identify(header("Authorization"));
+        return socket.identify(header("Authorization"));
     }
 
     @Override
     public String address() {
-        return visitor.address();
+        return socket.address();
     }
 
     @Override
     public String refused(String call, AccessRefusedException reason) {
-        return visitor.refused(call, reason);
+        return socket.refused(call, reason);
     }
 
     @Override

@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The HTTP port of a node, which serves health probes, metrics, the console and its API. A connection carries one request,
- * which runs in a virtual thread, and stays within the {@link ConnectionGate}'s limits for strangers.
+ * which runs in a virtual thread, and stays within the {@link ConnectionGate}'s limits for unauthenticated connections.
  */
 public final class HttpPort implements AutoCloseable {
     private static final int MAX_HEADER_BYTES = 16 << 10;
@@ -65,7 +65,7 @@ public final class HttpPort implements AutoCloseable {
             "cache-control",
             "no-store");
 
-    private final ConnectionGate door;
+    private final ConnectionGate gate;
     private final @Nullable Api api;
     private final Supplier<Health> health;
     private final PrometheusScrapeHandler metrics;
@@ -98,7 +98,7 @@ public final class HttpPort implements AutoCloseable {
             @Nullable Api api)
             throws IOException {
         this.api = api;
-        this.door = new ConnectionGate(guard, "HTTP", "http/1.1", 0);
+        this.gate = new ConnectionGate(guard, "HTTP", "http/1.1", 0);
         this.health = health;
         this.metrics = Scrape.handler(metrics, build);
         this.threads = new PortThreads("http", 1);
@@ -112,7 +112,7 @@ public final class HttpPort implements AutoCloseable {
                         channel.pipeline()
                                 .addLast(
                                         new HttpServerCodec(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEADER_BYTES)),
-                                        new Exchange(door.enter(channel)));
+                                        new Exchange(gate.accept(channel)));
                     }
                 })
                 .bind(address)
@@ -128,11 +128,11 @@ public final class HttpPort implements AutoCloseable {
     }
 
     private final class Exchange extends SimpleChannelInboundHandler<HttpObject> {
-        private final GatedConnection visitor;
+        private final GatedConnection connection;
         private boolean asked;
 
-        Exchange(GatedConnection visitor) {
-            this.visitor = visitor;
+        Exchange(GatedConnection connection) {
+            this.connection = connection;
         }
 
         @Override
@@ -141,7 +141,7 @@ public final class HttpPort implements AutoCloseable {
                 asked = true;
                 Thread.startVirtualThread(() -> {
                     if (context.channel().isOpen()) {
-                        FullHttpResponse response = answer(visitor, request, context.channel());
+                        FullHttpResponse response = answer(connection, request, context.channel());
                         BROWSER_RULES.forEach(response.headers()::set);
                         HttpUtil.setKeepAlive(response, false);
                         HttpUtil.setContentLength(response, response.content().readableBytes());
@@ -164,7 +164,7 @@ public final class HttpPort implements AutoCloseable {
         }
     }
 
-    private FullHttpResponse answer(GatedConnection visitor, HttpRequest request, Channel channel) {
+    private FullHttpResponse answer(GatedConnection connection, HttpRequest request, Channel channel) {
         if (!request.decoderResult().isSuccess() || request.protocolVersion().majorVersion() != 1) {
             return text(
                     HttpResponseStatus.BAD_REQUEST,
@@ -172,10 +172,10 @@ public final class HttpPort implements AutoCloseable {
         }
         String path = request.uri().replaceFirst("^https?://[^/]*", "");
         if (api != null && path.startsWith("/api/")) {
-            return json(api.answer(new ApiRequest(request, path, visitor, channel)));
+            return json(api.answer(new ApiRequest(request, path, connection, channel)));
         }
         try {
-            Caller caller = visitor.identify(request.headers().get(HttpHeaderNames.AUTHORIZATION));
+            Caller caller = connection.identify(request.headers().get(HttpHeaderNames.AUTHORIZATION));
             for (var probe : PROBES.entrySet()) {
                 if (path.startsWith(probe.getKey())) {
                     Health now = health.get();
@@ -199,11 +199,11 @@ public final class HttpPort implements AutoCloseable {
             return scrape.response();
         } catch (AccessRefusedException e) {
             if (e.isTemporary()) {
-                return text(HttpResponseStatus.SERVICE_UNAVAILABLE, visitor.refused("an HTTP request", e));
+                return text(HttpResponseStatus.SERVICE_UNAVAILABLE, connection.refused("an HTTP request", e));
             }
             FullHttpResponse refusal = text(
                     e.who().isPresent() ? HttpResponseStatus.FORBIDDEN : HttpResponseStatus.UNAUTHORIZED,
-                    visitor.refused("an HTTP request", e));
+                    connection.refused("an HTTP request", e));
             refusal.headers().set(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
             return refusal;
         } catch (IOException | RuntimeException e) {
@@ -257,7 +257,7 @@ public final class HttpPort implements AutoCloseable {
     @Override
     public void close() {
         boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
-        door.close();
+        gate.close();
         threads.close();
     }
 }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * and memory. The port's protocol admits it once the other end has authenticated. Thread-safe.
  */
 public final class ConnectionGate implements AutoCloseable {
-    public static final int MOST_STRANGERS = 1024;
+    public static final int MAX_UNAUTHENTICATED = 1024;
     static final Duration AUTHENTICATION_TIME = Duration.ofSeconds(10);
     /** The connections of a caller that is refused more often are read more slowly. */
     private static final int REFUSALS_PER_SECOND = 100;
@@ -34,7 +34,7 @@ public final class ConnectionGate implements AutoCloseable {
     private final Set<GatedConnection> open = ConcurrentHashMap.newKeySet();
 
     // Guarded by this.
-    private final FairEvictionSet<GatedConnection> unauthenticated = new FairEvictionSet<>(MOST_STRANGERS);
+    private final FairEvictionSet<GatedConnection> unauthenticated = new FairEvictionSet<>(MAX_UNAUTHENTICATED);
     private final FairEvictionSet<GatedConnection> admitted;
     private final RateLimiter refusals = new RateLimiter(System::nanoTime);
 
@@ -54,7 +54,7 @@ public final class ConnectionGate implements AutoCloseable {
     }
 
     /** Registers an accepted connection, and puts the gate's handlers first in its pipeline. Call it in the channel's thread. */
-    public GatedConnection enter(Channel channel) {
+    public GatedConnection accept(Channel channel) {
         GatedConnection connection = register(channel, (InetSocketAddress) channel.remoteAddress());
         if (tls != null) {
             channel.pipeline()
@@ -66,7 +66,7 @@ public final class ConnectionGate implements AutoCloseable {
             evicted = unauthenticated.add(connection.address(), connection);
         }
         if (evicted != null) {
-            evicted.expel("more than " + MOST_STRANGERS + " connections have not said who they are");
+            evicted.evict("more than " + MAX_UNAUTHENTICATED + " connections have not authenticated");
         }
         var timeout = channel.eventLoop()
                 .schedule(connection::closeIfUnauthenticated, AUTHENTICATION_TIME.toMillis(), TimeUnit.MILLISECONDS);
@@ -78,7 +78,7 @@ public final class ConnectionGate implements AutoCloseable {
     }
 
     /** Registers a connection that this node is opening to the same port of another node. */
-    public GatedConnection leave(Channel channel, InetSocketAddress to) {
+    public GatedConnection connect(Channel channel, InetSocketAddress to) {
         GatedConnection connection = register(channel, to);
         if (tls != null) {
             channel.pipeline().addFirst(tls.client(channel.alloc()), new OutgoingHandshake(connection));
@@ -100,7 +100,7 @@ public final class ConnectionGate implements AutoCloseable {
             evicted = unauthenticated.remove(connection) ? admitted.add(owner, connection) : null;
         }
         if (evicted != null) {
-            evicted.expel("the port has more than " + limit
+            evicted.evict("the port has more than " + limit
                     + " connections (limits.connections), and this client has the most");
         }
     }

@@ -144,20 +144,20 @@ public final class GatedConnection {
     }
 
     /** Closes the connection, and records why. */
-    public void expel(String reason) {
+    public void evict(String reason) {
         String message = refused(new AccessRefusedException(reason));
-        if (!isStranger()) {
+        if (!isUnauthenticated()) {
             gate.warnings.warn(message + "; the connection was that of " + owner);
         }
         close();
     }
 
-    public boolean isStranger() {
+    public boolean isUnauthenticated() {
         return owner == null;
     }
 
     void closeIfUnauthenticated() {
-        if (isStranger()) {
+        if (isUnauthenticated()) {
             close();
         }
     }

@@ -78,7 +78,7 @@ final class ReadThrottle extends ChannelDuplexHandler {
     }
 
     private boolean isFull() {
-        return received >= UNAUTHENTICATED_BYTES && connection.isStranger();
+        return received >= UNAUTHENTICATED_BYTES && connection.isUnauthenticated();
     }
 
     private void adjust() {

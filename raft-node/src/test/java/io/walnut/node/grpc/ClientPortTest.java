@@ -347,11 +347,11 @@ class ClientPortTest {
     }
 
     @Test
-    void strangersAreClosedFirstIfThatIsEnough() {
-        Map<String, Long> weights = Map.of("client", 100L, "stranger", 2L, "stranger with more", 3L);
-        assertThat(ClientPort.toClose(weights, name -> name.startsWith("stranger"), 5))
-                .isEqualTo("stranger with more");
-        assertThat(ClientPort.toClose(weights, name -> name.startsWith("stranger"), 6))
+    void unauthenticatedConnectionsAreClosedFirstIfThatIsEnough() {
+        Map<String, Long> weights = Map.of("client", 100L, "anonymous", 2L, "anonymous with more", 3L);
+        assertThat(ClientPort.toClose(weights, name -> name.startsWith("anonymous"), 5))
+                .isEqualTo("anonymous with more");
+        assertThat(ClientPort.toClose(weights, name -> name.startsWith("anonymous"), 6))
                 .isEqualTo("client");
     }
 }

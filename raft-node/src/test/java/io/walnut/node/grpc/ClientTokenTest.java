@@ -47,7 +47,7 @@ class ClientTokenTest {
             headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer secret");
             var health = HealthGrpc.newBlockingStub(files.channel(files.anonymous()))
                     .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
-            for (int i = 0; i <= ClientPort.STRANGER_CALLS; i++) {
+            for (int i = 0; i <= ClientPort.UNAUTHENTICATED_CALLS; i++) {
                 assertThat(health.watch(HealthCheckRequest.getDefaultInstance()))
                         .hasNext();
             }

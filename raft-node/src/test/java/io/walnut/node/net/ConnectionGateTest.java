@@ -26,7 +26,7 @@ class ConnectionGateTest {
         Connection(String host) {
             this.host = host;
             freezeTime();
-            gated = gate.enter(this);
+            gated = gate.accept(this);
         }
 
         @Override
@@ -77,7 +77,7 @@ class ConnectionGateTest {
         assertThat(others).allMatch(Connection::isOpen);
         assertThat(flood)
                 .filteredOn(Connection::isOpen)
-                .hasSize(ConnectionGate.MOST_STRANGERS - 1)
+                .hasSize(ConnectionGate.MAX_UNAUTHENTICATED - 1)
                 .endsWith(flood.getLast());
     }
 

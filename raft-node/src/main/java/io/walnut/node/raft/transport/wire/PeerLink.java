@@ -153,7 +153,7 @@ public final class PeerLink {
             ChannelFuture connecting;
             try {
                 connecting = Sockets.connect(loop, resolved, socket -> {
-                    other = gate.leave(socket, resolved);
+                    other = gate.connect(socket, resolved);
                     return this;
                 });
             } catch (RuntimeException | Error e) {

@@ -143,7 +143,7 @@ public final class PeerPort implements AutoCloseable {
         Connection(Channel channel, long number) {
             this.channel = channel;
             this.number = number;
-            this.gated = gate.enter(channel);
+            this.gated = gate.accept(channel);
         }
 
         @Override

@@ -236,7 +236,7 @@ class PeerLinkTest {
     void connectionsThatSayNothingKeepNoMemberOut() throws IOException {
         List<Socket> silent = new ArrayList<>();
         try {
-            for (int i = 0; i < ConnectionGate.MOST_STRANGERS; i++) {
+            for (int i = 0; i < ConnectionGate.MAX_UNAUTHENTICATED; i++) {
                 silent.add(socket());
             }
             assertThat(call(link(Lane.CONTROL))).succeedsWithin(LIMIT);
