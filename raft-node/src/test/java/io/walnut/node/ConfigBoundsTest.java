@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
@@ -66,6 +67,18 @@ class ConfigBoundsTest {
         NodeConfig config = config(all(which));
 
         assertThat(Node.options(config, directory).wal().segmentBytes()).isEqualTo(config.segmentBytes());
+    }
+
+    @Test
+    void theSnapshotRateReachesTheMemberAndIsZeroOrAtLeastAMebibyte() throws Exception {
+        assertThat(sendRate(Map.of())).isEqualTo(256 << 20);
+        assertThat(sendRate(Map.of("snapshot.send-rate", "1MiB"))).isEqualTo(1 << 20);
+        assertThat(sendRate(Map.of("snapshot.send-rate", "0"))).isZero();
+        assertThatThrownBy(() -> sendRate(Map.of("snapshot.send-rate", "100"))).hasMessageContaining("1MiB");
+    }
+
+    private long sendRate(Map<String, String> keys) throws Exception {
+        return Node.options(config(keys), directory).snapshots().sendRate();
     }
 
     @Test
