@@ -43,8 +43,8 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
     private final Channel channel;
     private final ClientPort port;
     private final Set<Call> calls = ConcurrentHashMap.newKeySet();
-    /** Requests that streams have put aside. They can outlast their calls. */
-    private final AtomicLong aside = new AtomicLong();
+    /** The bytes of requests that streams have deferred. They can outlast their calls. */
+    private final AtomicLong deferredBytes = new AtomicLong();
 
     private final AtomicLong unweighed = new AtomicLong();
     private final AtomicBoolean weighing = new AtomicBoolean();
@@ -87,9 +87,9 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         Call call = CALL.get();
         ClientConnection connection = call == null ? null : call.connection();
         if (connection != null) {
-            connection.aside.addAndGet(bytes);
+            connection.deferredBytes.addAndGet(bytes);
             connection.grew(bytes);
-            var _ = answered.whenComplete((_, _) -> connection.aside.addAndGet(-bytes));
+            var _ = answered.whenComplete((_, _) -> connection.deferredBytes.addAndGet(-bytes));
         }
     }
 
@@ -129,7 +129,7 @@ final class ClientConnection extends ChannelInboundHandlerAdapter {
         unweighed.set(0);
         long weight = channel.isOpen()
                 ? unread()
-                        + aside.get()
+                        + deferredBytes.get()
                         + calls.stream().mapToLong(Call::weight).sum()
                 : 0;
         if (weight > WEIGH_EVERY_BYTES && !weighsLater) { // nothing tells when a connection has drained

@@ -57,10 +57,10 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
     private long total;
 
     /** @param mostBytes the memory that the calls of all connections may hold */
-    ClientPort(SecurityConfig limits, long mostBytes, AccessControl guard, NodeMetrics metrics) {
+    ClientPort(SecurityConfig limits, long mostBytes, AccessControl access, NodeMetrics metrics) {
         this.mostCalls = limits.connectionCalls();
         this.mostBytes = mostBytes;
-        this.gate = new ConnectionGate(guard, "client", "h2", limits.connections());
+        this.gate = new ConnectionGate(access, "client", "h2", limits.connections());
         this.threads = new PortThreads("client-port", Runtime.getRuntime().availableProcessors());
         metrics.gauge("walnut_connections_open", gate::connections);
         metrics.gauge("walnut_connections_held_bytes", this::heldBytes);

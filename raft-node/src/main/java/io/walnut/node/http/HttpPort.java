@@ -75,12 +75,12 @@ public final class HttpPort implements AutoCloseable {
     /** Opens a port without the console. */
     public HttpPort(
             InetSocketAddress address,
-            AccessControl guard,
+            AccessControl access,
             Supplier<Health> health,
             NodeMetrics metrics,
             Map<String, String> build)
             throws IOException {
-        this(address, guard, health, metrics, build, null);
+        this(address, access, health, metrics, build, null);
     }
 
     /**
@@ -91,14 +91,14 @@ public final class HttpPort implements AutoCloseable {
      */
     public HttpPort(
             InetSocketAddress address,
-            AccessControl guard,
+            AccessControl access,
             Supplier<Health> health,
             NodeMetrics metrics,
             Map<String, String> build,
             @Nullable Api api)
             throws IOException {
         this.api = api;
-        this.gate = new ConnectionGate(guard, "HTTP", "http/1.1", 0);
+        this.gate = new ConnectionGate(access, "HTTP", "http/1.1", 0);
         this.health = health;
         this.metrics = Scrape.handler(metrics, build);
         this.threads = new PortThreads("http", 1);

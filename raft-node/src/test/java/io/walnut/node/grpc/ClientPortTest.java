@@ -309,9 +309,9 @@ class ClientPortTest {
                 .hasMessageContaining("the limit for the other fields of an append is 16384");
     }
 
-    /** Requests for a log that this node does not know wait aside, like those that wait for a quota. */
+    /** Requests for a log that this node does not know are deferred, like those that wait for a quota. */
     @Test
-    void requestsThatWaitAsideCostTheirConnection() {
+    void deferredRequestsCountAgainstTheirConnection() {
         var barrier = logs.holdBarriers();
         AppendRequest large = AppendRequest.newBuilder()
                 .setLog("unknown")

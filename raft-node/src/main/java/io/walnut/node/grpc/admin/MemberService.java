@@ -18,52 +18,52 @@ import io.walnut.protocol.admin.v1.MembersResponse;
 import io.walnut.protocol.admin.v1.TransferLeaderRequest;
 import java.util.List;
 
-/** Passes operators' orders about members to the group. */
+/** Passes membership changes from operators to the group. */
 final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
     private static final int LONGEST_ADDRESS = 300;
 
     private final String nodeId;
-    private final MembershipChanges orders;
+    private final MembershipChanges changes;
     private final GrpcErrors errors;
 
-    private interface Order {
+    private interface Change {
         List<Member> run() throws ServiceException, ChangeRefusedException, SubmitException, InterruptedException;
     }
 
     MemberService(RaftGroupNode group, GrpcErrors errors) {
         this.nodeId = group.status().nodeId();
-        this.orders = group.membershipChanges();
+        this.changes = group.membershipChanges();
         this.errors = errors;
     }
 
     @Override
     public void listMembers(ListMembersRequest request, StreamObserver<MembersResponse> client) {
-        answer(client, orders::list);
+        answer(client, changes::list);
     }
 
     @Override
     public void addMember(AddMemberRequest request, StreamObserver<MembersResponse> client) {
-        answer(client, () -> orders.add(parse(request)));
+        answer(client, () -> changes.add(parse(request)));
     }
 
     @Override
     public void removeMember(MemberRequest request, StreamObserver<MembersResponse> client) {
-        answer(client, () -> orders.remove(id(request.getId())));
+        answer(client, () -> changes.remove(id(request.getId())));
     }
 
     @Override
     public void promoteMember(MemberRequest request, StreamObserver<MembersResponse> client) {
-        answer(client, () -> orders.promote(id(request.getId())));
+        answer(client, () -> changes.promote(id(request.getId())));
     }
 
     @Override
     public void drainMember(MemberRequest request, StreamObserver<MembersResponse> client) {
-        answer(client, () -> orders.drain(id(request.getId())));
+        answer(client, () -> changes.drain(id(request.getId())));
     }
 
     @Override
     public void transferLeader(TransferLeaderRequest request, StreamObserver<MembersResponse> client) {
-        answer(client, () -> orders.transferLeader(idOrEmpty(request.getId()), request.getAwayFrom()));
+        answer(client, () -> changes.transferLeader(idOrEmpty(request.getId()), request.getAwayFrom()));
     }
 
     private static Member parse(AddMemberRequest request) throws ServiceException {
@@ -100,11 +100,11 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
         }
     }
 
-    private void answer(StreamObserver<MembersResponse> client, Order order) {
+    private void answer(StreamObserver<MembersResponse> client, Change change) {
         errors.answer(client, () -> {
             List<Member> members;
             try {
-                members = order.run();
+                members = change.run();
             } catch (ChangeRefusedException e) {
                 throw ServiceException.refused(String.valueOf(e.getMessage()));
             }
@@ -116,7 +116,7 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
                         .setClientAddress(member.clientAddress())
                         .setState(member.state().text())
                         .setReplaces(member.replaces())
-                        .setObstacle(orders.obstacle(member));
+                        .setObstacle(changes.obstacle(member));
             }
             return response.build();
         });
