@@ -70,7 +70,7 @@ class MembershipTest {
                     .hasMessageContaining("n3 does not answer");
             assertThat(walnut.status().members().getLast().role()).isEqualTo("learner");
 
-            stop("n1"); // the orders outlive the leader
+            stop("n1"); // the changes outlive the leader
             start("n1", "n3");
         }
         try (Walnut walnut = connect("n3")) {
@@ -94,7 +94,7 @@ class MembershipTest {
     }
 
     @Test
-    void unsafeOrdersAreRefusedAndAMovedMemberKeepsItsName() throws Exception {
+    void unsafeChangesAreRefusedAndAMovedMemberKeepsItsName() throws Exception {
         keys.put("cluster.peers", String.join(",", address("n1"), address("n2"), address("n3")));
         start("n1", "n2", "n3");
         try (Walnut walnut = connect("n1")) {
@@ -117,12 +117,12 @@ class MembershipTest {
 
             ports.remove("n3");
             start("n3");
-            patiently(() -> members.add(ClusterMembers.Node.parse(address("n3"))));
-            assertThat(patiently(() -> members.transferLeader("n3")).getLast().leads())
+            retrying(() -> members.add(ClusterMembers.Node.parse(address("n3"))));
+            assertThat(retrying(() -> members.transferLeader("n3")).getLast().leads())
                     .isTrue();
-            assertThat(states(patiently(() -> members.drain("n3")))).isEqualTo("n1=voter n2=voter n3=drained");
+            assertThat(states(retrying(() -> members.drain("n3")))).isEqualTo("n1=voter n2=voter n3=drained");
             await("the drained node knows", () -> reason("n3").contains("drained"));
-            patiently(() -> members.promote("n3"));
+            retrying(() -> members.promote("n3"));
             awaitReady();
         }
         assertThat(failures).isEmpty();
@@ -135,8 +135,8 @@ class MembershipTest {
         try (Walnut walnut = connect("n2")) {
             awaitReady();
             ClusterMembers members = new ClusterMembers(walnut);
-            patiently(() -> members.transferLeader("n1"));
-            patiently(() -> members.remove("n1"));
+            retrying(() -> members.transferLeader("n1"));
+            retrying(() -> members.remove("n1"));
             await(
                     "n1 knows no leader",
                     () -> walnut.status(endpoint("n1")).leaderId().isEmpty());
@@ -193,7 +193,7 @@ class MembershipTest {
     }
 
     @Test
-    void aNodeThatAlwaysJoinsFoundsNothingAlthoughItIsListedAlone() throws Exception {
+    void aNodeThatAlwaysJoinsBootstrapsNothingAlthoughItIsListedAlone() throws Exception {
         keys.putAll(Map.of("cluster.peers", address("n1"), "cluster.join", "always", "raft.election-timeout", "100ms"));
         start("n1");
         try (Walnut walnut = connect("n1")) {
@@ -206,11 +206,11 @@ class MembershipTest {
     }
 
     /** On a busy machine, a member may seem to lag. */
-    private static List<ClusterMembers.Member> patiently(Supplier<List<ClusterMembers.Member>> order) {
+    private static List<ClusterMembers.Member> retrying(Supplier<List<ClusterMembers.Member>> change) {
         List<ClusterMembers.Member> result = new ArrayList<>();
-        await("the order is accepted", () -> {
+        await("the change is accepted", () -> {
             try {
-                return result.addAll(order.get());
+                return result.addAll(change.get());
             } catch (WalnutException.Refused e) {
                 return false;
             }

@@ -93,7 +93,7 @@ class ForgetfulDiskTest {
     }
 
     @Test
-    void aWipedMemberWithPartOfTheLogHelpsNobodyToLeadWithoutTheRest() throws Exception {
+    void aWipedMemberWithPartOfTheLogElectsNoLeaderWithoutTheRest() throws Exception {
         String whole = cluster.awaitLeader();
         String behind = others(whole).getFirst();
         String wiped = others(whole).getLast();
@@ -145,7 +145,7 @@ class ForgetfulDiskTest {
     }
 
     @Test
-    void twoWipedMembersFoundNoClusterBesideTheOneWithTheRecords() throws Exception {
+    void twoWipedMembersBootstrapNoClusterBesideTheOneWithTheRecords() throws Exception {
         List<String> wiped = others(cluster.aFollower());
         lost = (_, call) -> call.request() instanceof RequestVoteRequestProto;
         for (String id : wiped) {

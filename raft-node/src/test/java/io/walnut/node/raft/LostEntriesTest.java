@@ -101,7 +101,7 @@ class LostEntriesTest {
 
     @ParameterizedTest
     @EnumSource(Loss.class)
-    void aMemberThatLostEntriesHelpsNobodyToLeadWithoutThem(Loss loss) throws Exception {
+    void aMemberThatLostEntriesElectsNoLeaderWithoutThem(Loss loss) throws Exception {
         start(3);
         submit("early", EARLY);
         cluster.awaitEqual();

@@ -42,17 +42,17 @@ class JoinWithTlsTest {
     void aMemberThatMissedAJoinElectsTheNewMemberButTellsAnOutsiderNothing(@TempDir Path directory) throws Exception {
         try (SecureCluster cluster = new SecureCluster(directory, 5, "{}");
                 Walnut walnut = cluster.client(cluster.issue("admin:root")).build()) {
-            String founders = String.join(",", address(cluster, 1), address(cluster, 2), address(cluster, 3));
+            String initialPeers = String.join(",", address(cluster, 1), address(cluster, 2), address(cluster, 3));
             List<Node> nodes = new ArrayList<>();
             for (int n = 1; n <= 3; n++) {
-                nodes.add(start(cluster, n, "never", founders));
+                nodes.add(start(cluster, n, "never", initialPeers));
             }
             await(
                     "a cluster",
                     () -> nodes.stream().allMatch(node -> node.health().ready()));
             nodes.get(1).close();
             ClusterMembers members = new ClusterMembers(walnut);
-            Node newcomer = start(cluster, 4, "always", founders);
+            Node newcomer = start(cluster, 4, "always", initialPeers);
             members.replace("n3", ClusterMembers.Node.parse(address(cluster, 4)));
             await(
                     "n4 has replaced n3",
@@ -62,7 +62,7 @@ class JoinWithTlsTest {
             nodes.getFirst().close();
             newcomer.close();
 
-            Node behind = start(cluster, 2, "always", founders);
+            Node behind = start(cluster, 2, "always", initialPeers);
             try (Node outsider = start(cluster, 5, "always", address(cluster, 2))) {
                 cluster.awaitAudit(2, "'n5' is not a member");
                 await("its reason", () -> outsider.health().reason().contains("not a member"));
@@ -72,7 +72,7 @@ class JoinWithTlsTest {
                         .containsExactly("n2");
             }
 
-            start(cluster, 4, "always", founders);
+            start(cluster, 4, "always", initialPeers);
             await("n2 is ready", () -> behind.health().ready());
             assertThat(walnut.append("missed", Record.of(new byte[1])).firstOffset())
                     .isZero();
@@ -80,8 +80,8 @@ class JoinWithTlsTest {
     }
 
     private static List<Node> startAll(SecureCluster cluster, int count) throws Exception {
-        try (Node founder = start(cluster, 1, "never", address(cluster, 1))) {
-            await("a cluster", () -> founder.health().ready());
+        try (Node first = start(cluster, 1, "never", address(cluster, 1))) {
+            await("a cluster", () -> first.health().ready());
         }
         List<Node> nodes = new ArrayList<>();
         for (int n = 1; n <= count; n++) {
