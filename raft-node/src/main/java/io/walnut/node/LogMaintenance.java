@@ -7,29 +7,37 @@ import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogIndex;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 
 /**
  * The commands that a leader proposes without a request from a client: retention, compaction, the expiry of producers, corrections of
  * the logs' time, and upgrades of the state.
  */
 final class LogMaintenance implements AutoCloseable {
+    private static final Duration INTERVAL = Duration.ofMillis(250);
+
     private final RaftGroupNode group;
     private final GroupLeader leader;
     private final PageReader pages;
     private final ProducerExpiry producers;
     private final RetentionScheduler retention;
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().daemon().name("log-maintenance").factory());
 
     /** Used only by {@link #correctTime}. */
     private CompletableFuture<?> rewinding = CompletableFuture.completedFuture(null);
 
-    /** Starts retention. */
+    /** Starts retention and the other periodic tasks. */
     LogMaintenance(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
         this.group = group;
         this.leader = leader;
@@ -44,6 +52,18 @@ final class LogMaintenance implements AutoCloseable {
                 this::expiryTime,
                 config.limits().entryBytes(),
                 producers);
+        StateUpgrade upgrade = new StateUpgrade(group, leader, config.nodeId(), this::neededStateVersion);
+        repeatWhileLeader("upgrade the state", upgrade::poll);
+        repeatWhileLeader("correct the time of the logs", this::correctTime);
+    }
+
+    private void repeatWhileLeader(String action, Runnable task) {
+        Runnable ifLeader = () -> {
+            if (group.isReadyLeader()) {
+                task.run();
+            }
+        };
+        new PeriodicTask(action, ifLeader).schedule(timer, INTERVAL, INTERVAL);
     }
 
     private Instant expiryTime() {
@@ -59,12 +79,8 @@ final class LogMaintenance implements AutoCloseable {
         return retention.compact(logId);
     }
 
-    int stateVersion() {
-        return group.logs().version();
-    }
-
     /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be rolled back. */
-    int neededStateVersion() {
+    private int neededStateVersion() {
         HeapUsage usage = leader.heap().usage();
         if (group.logs().needsIndexFiles()
                 || producers.needsUpgrade()
@@ -74,23 +90,19 @@ final class LogMaintenance implements AutoCloseable {
         return dueRewind().map(Command::stateVersion).orElse(LogIndex.SETTINGS_VERSION);
     }
 
-    /** Allows the commands of a version. All members must support them. */
-    CompletableFuture<?> upgrade(int stateVersion) {
-        return leader.submit(new Command.Upgrade(stateVersion));
-    }
-
-    /** Sets the time of the logs back if it is ahead of the clocks of a majority. Called regularly by one thread; does not block. */
-    void correctTime() {
+    /** Sets the time of the logs back if it is ahead of the clocks of a majority. Does not block. */
+    private void correctTime() {
         if (rewinding.isDone()
                 && dueRewind()
-                        .filter(rewind -> rewind.stateVersion() <= stateVersion())
+                        .filter(rewind -> rewind.stateVersion() <= group.logs().version())
                         .isPresent()) {
             rewinding = retention.rewind(this::dueRewind);
         }
     }
 
     private Optional<Command.Rewind> dueRewind() {
-        return group.clock()
+        return group.writes()
+                .clock()
                 .now()
                 .filter(now -> now.agreed() && pages.index().needsRewind(now.millis()))
                 .map(now -> new Command.Rewind(now.millis()));
@@ -98,6 +110,7 @@ final class LogMaintenance implements AutoCloseable {
 
     @Override
     public void close() {
+        timer.shutdownNow();
         retention.close();
     }
 }

@@ -20,6 +20,7 @@ import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.service.group.CapacityWatch;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.service.group.GroupReplica;
 import io.walnut.node.support.BuildVersion;
@@ -139,7 +140,7 @@ public final class Node implements AutoCloseable {
             GroupReplica replica = new GroupReplica(group, config.nodeId());
             GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
             LogMaintenance maintenance = opened(opened, new LogMaintenance(group, leader, config));
-            opened(opened, new StorageWatch(group, leader, maintenance, config));
+            opened(opened, new CapacityWatch(group, leader, config));
             ClusterOperations cluster =
                     new ClusterOperations(group, reports, config, BuildVersion.version(), InstantSource.system());
             NodeService service = opened(
@@ -268,7 +269,7 @@ public final class Node implements AutoCloseable {
     /** Returns the current health of this node. Never waits for the disk. */
     public Health health() {
         return health(group.status(), stopping.get(), group.isReadyLeader())
-                .withAlarms(group.alarms().board().active().stream()
+                .withAlarms(group.health().alarms().active().stream()
                         .map(alarm -> alarm.node() + " " + alarm.kind() + ": "
                                 + alarm.kind().advice())
                         .toList());

@@ -24,18 +24,18 @@ final class NodeGauges {
     private NodeGauges() {}
 
     static void register(NodeMetrics metrics, RaftGroupNode group, GroupLeader leader, Supplier<Health> health) {
-        GroupMetrics figures = new GroupMetrics(group);
+        GroupMetrics groupMetrics = new GroupMetrics(group);
         metrics.gauge(Metric.WALNUT_READY, () -> health.get().ready() ? 1 : 0);
         metrics.gauge(
-                Metric.WALNUT_PAUSED_SECONDS, () -> group.alarms().pauses().millis() / 1e3);
+                Metric.WALNUT_PAUSED_SECONDS, () -> group.health().pauses().millis() / 1e3);
         metrics.gauge(
                 Metric.WALNUT_APPEND_IN_FLIGHT_BYTES, () -> leader.batcher().inFlightBytes());
         metrics.gauge(Metric.WALNUT_LOGS, () -> group.logs().size());
         heap(metrics, leader.heap());
-        raft(metrics, group, figures);
-        members(metrics, group, figures);
+        raft(metrics, group, groupMetrics);
+        members(metrics, group, groupMetrics);
         alarms(metrics, group);
-        storage(metrics, group, figures);
+        storage(metrics, group, groupMetrics);
     }
 
     private static void heap(NodeMetrics metrics, HeapGuard heap) {
@@ -51,19 +51,19 @@ final class NodeGauges {
                 .toList();
     }
 
-    private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupMetrics figures) {
+    private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
         metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> group.leader().isPresent() ? 1 : 0);
         metrics.gauge(Metric.WALNUT_IS_LEADER, () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
         metrics.gauge(Metric.WALNUT_RAFT_TERM, () -> group.status().term());
         metrics.gauge(Metric.WALNUT_RAFT_COMMIT_INDEX, () -> group.status().commitIndex());
-        metrics.gauge(Metric.WALNUT_RAFT_APPLIED_INDEX, group::appliedIndex);
-        figures.onNewLeader((term, leader) -> {
+        metrics.gauge(Metric.WALNUT_RAFT_APPLIED_INDEX, group.reads()::appliedIndex);
+        groupMetrics.onNewLeader((term, leader) -> {
             metrics.leaderChanges.inc();
             NodeEvents.leaderChanged(term, leader);
         });
     }
 
-    private static void members(NodeMetrics metrics, RaftGroupNode group, GroupMetrics figures) {
+    private static void members(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
         metrics.series(
                 Metric.WALNUT_MEMBER_INFO,
                 () -> List.of(Sample.of(1, group.status().nodeId())));
@@ -74,12 +74,12 @@ final class NodeGauges {
         });
         metrics.series(
                 Metric.WALNUT_FOLLOWER_LAG_ENTRIES,
-                () -> figures.followers().stream()
+                () -> groupMetrics.followers().stream()
                         .map(follower -> Sample.of(follower.lagEntries(), follower.id()))
                         .toList());
         metrics.series(
                 Metric.WALNUT_FOLLOWER_ANSWERING,
-                () -> figures.followers().stream()
+                () -> groupMetrics.followers().stream()
                         .map(follower -> Sample.of(follower.answers() ? 1 : 0, follower.id()))
                         .toList());
     }
@@ -88,12 +88,12 @@ final class NodeGauges {
         for (Alarm.Kind kind : Alarm.Kind.values()) {
             metrics.gauge(
                     Metric.valueOf("WALNUT_ALARMS_" + kind.name()),
-                    () -> group.alarms().board().active().stream()
+                    () -> group.health().alarms().active().stream()
                             .filter(alarm -> alarm.kind() == kind)
                             .count());
         }
         metrics.series(Metric.WALNUT_ALARM_ACTIVE, () -> {
-            List<Alarm> active = group.alarms().board().active();
+            List<Alarm> active = group.health().alarms().active();
             return Stream.concat(
                             group.members().stream().map(Member::id),
                             active.stream().map(Alarm::node))
@@ -107,22 +107,24 @@ final class NodeGauges {
         });
     }
 
-    private static void storage(NodeMetrics metrics, RaftGroupNode group, GroupMetrics figures) {
+    private static void storage(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
         metrics.series(
                 Metric.WALNUT_DISK_SIZE_BYTES,
-                () -> figures.diskBytes().stream().map(Sample::of).toList());
-        metrics.gauge(Metric.WALNUT_DISK_FREE_BYTES, group::freeDiskBytes);
-        metrics.gauge(Metric.WALNUT_STORAGE_FULL, () -> group.storageFull().isPresent() ? 1 : 0);
-        metrics.gauge(Metric.WALNUT_STORAGE_SLOW, () -> group.slowDisk().isPresent() ? 1 : 0);
-        metrics.gauge(Metric.WALNUT_WAL_DAMAGED_PLACES, group::damagedPlaces);
-        metrics.gauge(Metric.WALNUT_WAL_LOST_RANGES, group::lostRanges);
+                () -> groupMetrics.diskBytes().stream().map(Sample::of).toList());
+        metrics.gauge(Metric.WALNUT_DISK_FREE_BYTES, group.health()::freeDiskBytes);
+        metrics.gauge(
+                Metric.WALNUT_STORAGE_FULL, () -> group.health().storageFull().isPresent() ? 1 : 0);
+        metrics.gauge(
+                Metric.WALNUT_STORAGE_SLOW, () -> group.health().slowDisk().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_WAL_DAMAGED_PLACES, group.storage()::damagedPlaces);
+        metrics.gauge(Metric.WALNUT_WAL_LOST_RANGES, group.storage()::lostRanges);
         metrics.gauge(
                 Metric.WALNUT_WAL_REPAIRED_ENTRIES,
                 () -> group.storage().progress().repairedEntries());
         metrics.gauge(Metric.WALNUT_RAFT_SNAPSHOT_INDEX, () -> group.status().snapshotIndex());
         metrics.series(
                 Metric.WALNUT_SNAPSHOT_PAUSE_SECONDS,
-                () -> group.snapshotPause().stream()
+                () -> groupMetrics.snapshotPause().stream()
                         .map(pause -> Sample.of(pause.toNanos() / 1e9))
                         .toList());
         metrics.gauge(
@@ -139,12 +141,12 @@ final class NodeGauges {
                         .orElse(0L));
         metrics.series(
                 Metric.WALNUT_SNAPSHOT_SIZE_BYTES,
-                () -> figures.snapshot().stream()
+                () -> groupMetrics.snapshot().stream()
                         .map(snapshot -> Sample.of(snapshot.bytes()))
                         .toList());
         metrics.series(
                 Metric.WALNUT_SNAPSHOT_AGE_SECONDS,
-                () -> figures.snapshot().stream()
+                () -> groupMetrics.snapshot().stream()
                         .map(snapshot -> Sample.of(Math.max(
                                         0,
                                         System.currentTimeMillis()

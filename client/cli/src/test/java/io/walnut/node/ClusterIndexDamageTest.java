@@ -277,7 +277,7 @@ class ClusterIndexDamageTest {
         cluster.awaitReady();
 
         assertThat(cluster.run(StorageCommand.Scrub::new).exitCode()).isEqualTo(7);
-        assertThat(cluster.member(1).damagedPlaces()).isEqualTo(1);
+        assertThat(cluster.member(1).storage().damagedPlaces()).isEqualTo(1);
         StorageCluster.Ran damage = cluster.run(StorageCommand.Damage::new);
         assertThat(damage.exitCode()).isEqualTo(7);
         assertThat(damage.output()).contains("damaged");

@@ -213,7 +213,7 @@ class DamageCombinationsTest {
         appendAndSettle();
         var _ = cluster.storage().scrub();
         if (one.copies.stream().anyMatch(Copy::isGood)) {
-            await("no damage", n -> cluster.member(n).damagedPlaces() == 0);
+            await("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
             assertThat(cluster.hash().members())
                     .allSatisfy(member -> assertThat(member.records()).isEqualTo(records));
             assertThat(cluster.hash().agrees()).isTrue();
@@ -308,15 +308,15 @@ class DamageCombinationsTest {
 
         appendAndSettle();
         var _ = cluster.storage().scrub();
-        await("all lack the record", n -> cluster.member(n).damagedPlaces() == 1);
-        assertThat(cluster.running()).allMatch(n -> cluster.member(n).lostRanges() == 0);
+        await("all lack the record", n -> cluster.member(n).storage().damagedPlaces() == 1);
+        assertThat(cluster.running()).allMatch(n -> cluster.member(n).storage().lostRanges() == 0);
 
         cluster.stop(1, 2, 3);
         Files.copy(terms, cluster.group(1).resolve("terms"), StandardCopyOption.REPLACE_EXISTING);
         cluster.start(1, 2, 3);
         appendAndSettle();
         var _ = cluster.storage().scrub();
-        await("no damage", n -> cluster.member(n).damagedPlaces() == 0);
+        await("no damage", n -> cluster.member(n).storage().damagedPlaces() == 0);
         assertThat(read()).isEqualTo(tagsWithout());
     }
 
@@ -363,7 +363,9 @@ class DamageCombinationsTest {
     }
 
     private void awaitLossReported(Predicate<Integer> by) throws InterruptedException {
-        await("the loss is reported", n -> !by.test(n) || cluster.member(n).lostRanges() == 1);
+        await(
+                "the loss is reported",
+                n -> !by.test(n) || cluster.member(n).storage().lostRanges() == 1);
     }
 
     private void await(String what, Predicate<Integer> atEachMember) throws InterruptedException {

@@ -105,7 +105,7 @@ final class MemberDirectories {
         cluster.append(LOG, NEIGHBOUR, RECORD_BYTES);
         cluster.append(LOG, RECORD, RECORD_BYTES);
         long index = cluster.running().stream()
-                .mapToLong(n -> cluster.member(n).appliedIndex())
+                .mapToLong(n -> cluster.member(n).reads().appliedIndex())
                 .max()
                 .orElseThrow();
         Members.await("a mark after the record", () -> endsWithMark(cluster, index));

@@ -148,12 +148,12 @@ class PeerRepairTest {
         assertThat(cluster.run(StorageCommand.AcceptLoss::new).output())
                 .containsPattern("n2 +lost +a +25 +26 ")
                 .contains("nothing was changed");
-        assertThat(cluster.member(1).lostRanges()).isOne();
+        assertThat(cluster.member(1).storage().lostRanges()).isOne();
 
         cluster.settle();
         assertThat(cluster.run(StorageCommand.AcceptLoss::new, "--yes").output())
                 .contains("the loss is accepted");
-        assertThat(cluster.member(1).lostRanges()).isZero();
+        assertThat(cluster.member(1).storage().lostRanges()).isZero();
         String without = cluster.hash().hash();
         assertThat(without).isNotEqualTo(hash);
         cluster.restartEmpty(3);
@@ -173,19 +173,21 @@ class PeerRepairTest {
             record(n, 25).flip();
         }
         var _ = cluster.storage().scrub();
-        assertThat(cluster.member(1).damagedPlaces()).isPositive();
-        assertThat(cluster.member(1).missingEntries()).isPresent();
+        assertThat(cluster.member(1).storage().damagedPlaces()).isPositive();
+        assertThat(cluster.member(1).health().missingEntries()).isPresent();
 
         Files.delete(snapshots);
         Files.move(aside, snapshots);
-        Members.await("its vote", () -> cluster.member(1).missingEntries().isEmpty());
-        assertThat(cluster.member(1).damagedPlaces()).isPositive();
+        Members.await(
+                "its vote", () -> cluster.member(1).health().missingEntries().isEmpty());
+        assertThat(cluster.member(1).storage().damagedPlaces()).isPositive();
     }
 
     private void awaitLost() throws InterruptedException {
         Members.await(
                 "all know of the loss",
-                () -> IntStream.of(1, 2, 3).allMatch(n -> cluster.member(n).lostRanges() == 1));
+                () -> IntStream.of(1, 2, 3)
+                        .allMatch(n -> cluster.member(n).storage().lostRanges() == 1));
     }
 
     private void assertOnlyRecord25IsLost() {

@@ -94,7 +94,7 @@ final class StorageCluster implements AutoCloseable {
         Members.await("all are ready", () -> {
             running.keySet().stream()
                     .map(this::member)
-                    .filter(member -> member.missingEntries().isEmpty())
+                    .filter(member -> member.health().missingEntries().isEmpty())
                     .max(Comparator.comparingLong(member -> member.status().lastIndex()))
                     .ifPresent(member -> ElectionPause.standNow(member.division(), Duration.ofMillis(200)));
             return running.values().stream().allMatch(node -> node.health().ready());
@@ -136,7 +136,7 @@ final class StorageCluster implements AutoCloseable {
                     .max()
                     .orElseThrow();
             return all.stream()
-                    .allMatch(member -> member.appliedIndex() == last
+                    .allMatch(member -> member.reads().appliedIndex() == last
                             && member.division().getCommitInfos().stream()
                                             .filter(info -> info.getCommitIndex() == last)
                                             .count()
@@ -157,7 +157,8 @@ final class StorageCluster implements AutoCloseable {
         var _ = storage().scrub();
         Members.await(
                 "no damage",
-                () -> running.keySet().stream().allMatch(n -> member(n).damagedPlaces() == 0));
+                () -> running.keySet().stream()
+                        .allMatch(n -> member(n).storage().damagedPlaces() == 0));
         assertThat(hash().hash()).isEqualTo(hash);
     }
 

@@ -30,7 +30,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     @Override
     public CompletableFuture<List<Result.AppendOutcome>> append(List<AppendItem> batches, @Nullable AppendTrace trace) {
-        Optional<ClusterClock.Time> time = group.clock().await();
+        Optional<ClusterClock.Time> time = group.writes().clock().await();
         if (time.isEmpty()) {
             return refuse(CommandRefusedException.Reason.NO_CLUSTER_TIME);
         }
@@ -39,7 +39,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
             return refuse(CommandRefusedException.Reason.UNSUPPORTED);
         }
         var timer = metrics.entry.time();
-        return group.stage(command.encode(), trace).thenApply(applied -> {
+        return group.writes().stage(command.encode(), trace).thenApply(applied -> {
             Result result = decode(applied);
             if (result instanceof Result.Rejected(Result.Rejection rejection)) {
                 return Collections.nCopies(batches.size(), new Result.NotAppended(rejection));
@@ -51,7 +51,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     @Override
     public void sync() {
-        group.sync();
+        group.writes().sync();
     }
 
     /**
@@ -60,7 +60,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
      */
     public CompletableFuture<Result> submit(Command command) {
         return isSupported(command)
-                ? group.submit(command.encode()).thenApply(CommandLog::decode)
+                ? group.writes().submit(command.encode()).thenApply(CommandLog::decode)
                 : refuse(CommandRefusedException.Reason.UNSUPPORTED);
     }
 

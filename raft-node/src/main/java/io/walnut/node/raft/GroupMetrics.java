@@ -1,10 +1,12 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.health.TermAndRole;
+import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.transport.FollowerFields;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -15,7 +17,7 @@ import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
-/** The figures of a member that only its metrics need. Thread-safe. */
+/** The values of a member that only its metrics need. Thread-safe. */
 public final class GroupMetrics {
     /** A follower or learner as its leader sees it. */
     public record Follower(String id, boolean answers, long lagEntries) {}
@@ -23,7 +25,7 @@ public final class GroupMetrics {
     /** The size includes the segments that the snapshot shares with the WAL. */
     public record StoredSnapshot(Instant written, long bytes) {}
 
-    /** Is told of each term that has a leader. Must return at once. */
+    /** Called once for each term that has a leader. Must return at once. */
     @FunctionalInterface
     public interface LeaderListener {
         void leads(long term, String leader);
@@ -55,11 +57,16 @@ public final class GroupMetrics {
         return snapshot.latest();
     }
 
-    /** Every leader begins its term with an entry, so a look after each applied entry finds all leaders that a majority follows. */
+    /** Returns for how long the last snapshot held up applying, if one has been taken since the start. */
+    public Optional<Duration> snapshotPause() {
+        return ((WalnutStateMachine) group.division().getStateMachine()).snapshotPause();
+    }
+
+    /** Every leader begins its term with an entry, so a check after each applied entry finds all leaders that a majority follows. */
     public void onNewLeader(LeaderListener listener) {
         DivisionInfo info = group.division().getInfo();
         AtomicLong reported = new AtomicLong(-1);
-        LongConsumer look = _ -> {
+        LongConsumer check = _ -> {
             long term = info.getCurrentTerm();
             long before = reported.get();
             String leader = term > before ? TermAndRole.leaderId(info) : null;
@@ -67,8 +74,8 @@ public final class GroupMetrics {
                 listener.leads(term, leader);
             }
         };
-        group.addAppliedListener(look);
-        look.accept(group.appliedIndex());
+        group.reads().addAppliedListener(check);
+        check.accept(group.reads().appliedIndex());
     }
 
     private long readDiskBytes() throws IOException {

@@ -229,7 +229,7 @@ final class GroupStart {
                 health,
                 watch,
                 new LeadershipPolicy(leadership),
-                new AlarmWatch(division, health, node::hasFutureTime));
+                new AlarmWatch(division, health, node.writes()::hasFutureTime));
 
         if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
             new PeriodicTask("check the membership", () -> members.poll(changes))

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 
 /**
  * A view of the named logs as this member has applied them. Works on any member and never goes back in time. A read after
- * {@link RaftGroupNode#readBarrier} is linearizable. Thread-safe.
+ * {@link GroupReads#readBarrier} is linearizable. Thread-safe.
  */
 public final class LogView {
     private final LogsState state;

@@ -1,7 +1,5 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.metrics.AppendTrace;
-import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.health.Leadership;
 import io.walnut.node.raft.health.MemberHealth;
 import io.walnut.node.raft.health.MemberWatch;
@@ -13,62 +11,50 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.Membership;
 import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.repair.StorageMaintenance;
-import io.walnut.node.raft.state.Applied;
-import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.state.WalnutStateMachine;
-import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.vote.GroupKind;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.impl.LeaderSeam;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.statemachine.SnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
 /**
- * This node's member of the Raft group. Thread-safe.
- *
- * <p>Futures complete in shared threads, successful ones in the thread that applies entries. Code that depends on them must not
- * block.
+ * This node's member of the Raft group. This class starts and stops the member and reports its status. Everything else is in a part
+ * for each kind of caller: {@link #writes} for commands, {@link #reads} and {@link #logs} for readers, {@link #health} for
+ * monitoring, and {@link #membershipChanges}, {@link #storage} and {@link #snapshots} for operators. Thread-safe.
  */
 public final class RaftGroupNode implements AutoCloseable {
     private final RaftOptions options;
     private final RaftServer server;
     private final RaftServer.Division division;
-    private final GroupRequests requests;
+    private final GroupWrites writes;
+    private final GroupReads reads;
     private final Leadership leadership;
     private final GroupSnapshots snapshots;
-    private final AppliedSignal applied;
     private final WalnutStateMachine stateMachine;
     private final GroupStorage storage;
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
     private final Membership membership;
     private final MembershipChanges membershipChanges;
-    private final MemberWatch watch;
     private final MemberHealth health;
-    private final ClusterClock clock;
 
     // Both are null if a test has put another state behind the group.
     private final @Nullable LogView logs;
@@ -87,7 +73,6 @@ public final class RaftGroupNode implements AutoCloseable {
         this.options = parts.options;
         this.stateMachine = parts.stateMachine;
         this.storage = parts.storage;
-        this.applied = parts.applied;
         this.timer = parts.timer;
         this.watchdog = parts.watchdog;
         this.health = parts.health;
@@ -96,19 +81,19 @@ public final class RaftGroupNode implements AutoCloseable {
         this.server = server;
         this.division = division;
         this.leadership = leadership;
-        this.watch = watch;
         this.indexThread = indexThread;
         this.logs = parts.state instanceof LogsState state ? new LogView(state, storage) : null;
-        this.requests = new GroupRequests(options, division, applied, () -> watchdog.hasFailed() || closed.get());
-        this.clock = new ClusterClock(new ClockSource(), InstantSource.system(), System::nanoTime);
+        RequestFailures failures = new RequestFailures(division, () -> watchdog.hasFailed() || closed.get());
+        this.writes = new GroupWrites(division, options.maxEntryBytes(), failures, logs);
+        this.reads = new GroupReads(division, parts.applied, watch, storage, failures);
         this.snapshots = new GroupSnapshots(division, stateMachine, storage, parts.freeSpace);
     }
 
     /**
      * Starts the member: recovers its log and joins the others. Returns before there is a leader.
      *
-     * @param onFailure called once, in a separate thread, when the member has failed for good: its log cannot be written, or
-     *     Ratis has closed it. It takes part in nothing from then on, and the process should end
+     * @param onFailure called once, in a separate thread, when the member has failed permanently: its log cannot be written, or
+     *     Ratis has closed it. It no longer takes part in the group, and the process should end
      * @throws StartRefusedException if the directory cannot be trusted
      * @throws IOException if the log cannot be recovered, the directory is in use or the port is taken
      */
@@ -124,116 +109,65 @@ public final class RaftGroupNode implements AutoCloseable {
         }
     }
 
-    // ---- commands and reads
+    // ---- parts
 
-    /**
-     * Submits a command to the log. Completes when it is applied here. Only the leader accepts commands.
-     *
-     * @param command borrowed until the future completes: its bytes must not change before
-     * @return fails with a {@link SubmitException}
-     * @throws IllegalArgumentException if the command is empty or larger than {@link RaftOptions#maxEntryBytes}
-     */
-    public CompletableFuture<Applied> submit(ByteBuffer command) {
-        return requests.submit(command, false, null);
+    public GroupWrites writes() {
+        return writes;
     }
 
-    /** Like {@link #submit}, but wakes no thread to write the entry. The caller must call {@link #sync} soon. */
-    public CompletableFuture<Applied> stage(ByteBuffer command, @Nullable AppendTrace trace) {
-        return requests.submit(command, true, trace);
+    public GroupReads reads() {
+        return reads;
     }
 
-    /** Makes staged commands durable here, and applies those that a majority then has. Blocks. */
-    public void sync() {
-        if (division.getRaftLog() instanceof WalRaftLog log) {
-            log.sync();
-            LeaderSeam.synced(division);
-        }
-    }
-
-    /**
-     * Completes when this member has applied everything that was acknowledged by any member before the call. A read after it is
-     * linearizable. Works on any member: it asks the leader, which confirms with a majority that it still leads.
-     *
-     * @return the index applied here; fails with a {@link SubmitException}
-     */
-    public CompletableFuture<Long> readBarrier() {
-        return requests.readBarrier();
-    }
-
-    /** The named logs as this member has applied them. */
+    /** Returns the named logs as this member has applied them. */
     public LogView logs() {
         return Objects.requireNonNull(logs);
     }
 
-    /** The time for the commands that this member submits as the leader. */
-    public ClusterClock clock() {
-        return clock;
+    public MemberHealth health() {
+        return health;
     }
 
-    private final class ClockSource implements ClusterClock.Source {
-        @Override
-        public ClusterClock.@Nullable Survey survey() {
-            return FollowerFields.clocks(division);
-        }
-
-        @Override
-        public long stateTimeMs() {
-            LogView view = logs;
-            return view == null ? 0 : view.pages().index().timeMs();
-        }
+    public Membership membership() {
+        return membership;
     }
 
-    /** Whether this member leads, and the time of the logs is far ahead of that of the cluster. */
-    boolean hasFutureTime() {
-        LogView view = logs;
-        return view != null
-                && clock.now()
-                        .filter(now -> view.pages().index().isAheadOf(now.millis()))
-                        .isPresent();
+    public MembershipChanges membershipChanges() {
+        return membershipChanges;
     }
 
-    /** Index of the last entry applied here, or -1. */
-    public long appliedIndex() {
-        return applied.index();
+    public StorageMaintenance storage() {
+        return storage.maintenance();
     }
 
-    /** Calls {@code listener} with the applied index after each entry, in the applying thread: return at once. */
-    public void addAppliedListener(LongConsumer listener) {
-        applied.add(listener);
+    public GroupSnapshots snapshots() {
+        return snapshots;
     }
 
-    public void removeAppliedListener(LongConsumer listener) {
-        applied.remove(listener);
+    /** Returns Ratis's object for this member. Only tests and {@code io.walnut.node.raft} may use it. */
+    public RaftServer.Division division() {
+        return division;
     }
 
-    /**
-     * Reads the command of an entry from the WAL. Only for entries that are applied here.
-     *
-     * @throws IOException if the entry is trimmed, cannot be read or holds no command
-     */
-    ByteBuffer readCommand(long lsn) throws IOException {
-        return storage.readCommand(lsn, null);
-    }
+    // ---- status
 
-    // ---- state
-
-    /** The current state of this member. */
+    /** Returns the current status. Never waits for the disk. */
     public RaftStatus status() {
         DivisionInfo info = division.getInfo();
         RaftLog log = division.getRaftLog();
         boolean open = log.isOpened() && info.isAlive() && !watchdog.hasFailed();
         TermIndex last = open ? log.getLastEntryTermIndex() : null;
-        TermAndRole standing = TermAndRole.of(info);
+        TermAndRole termAndRole = TermAndRole.of(info);
         return new RaftStatus(
                 options.nodeId(),
-                open ? standing.role() : RaftStatus.Role.CLOSED,
-                standing.term(),
+                open ? termAndRole.role() : RaftStatus.Role.CLOSED,
+                termAndRole.term(),
                 TermAndRole.leaderId(info),
                 open ? log.getStartIndex() : RaftLog.INVALID_LOG_INDEX,
                 last == null ? RaftLog.INVALID_LOG_INDEX : last.getIndex(),
                 open ? log.getFlushIndex() : RaftLog.INVALID_LOG_INDEX,
                 log.getLastCommittedIndex(),
-                applied.index(),
+                reads.appliedIndex(),
                 latestSnapshot(),
                 TermAndRole.matchIndexes(info),
                 commitIndexes(),
@@ -250,14 +184,15 @@ public final class RaftGroupNode implements AutoCloseable {
     }
 
     private List<String> troubles(DivisionInfo info) {
-        if (applied.index() < 0 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
+        if (reads.appliedIndex() < 0 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
             return List.of(
                     "this node waits for the promoted or restored records; a member that has them must be running");
         }
-        Optional<String> late = info.getLeaderId() == null ? Optional.empty() : stale().map(why -> "this node " + why);
+        Optional<String> stale =
+                info.getLeaderId() == null ? Optional.empty() : reads.stale().map(why -> "this node " + why);
         return Stream.concat(
-                        options.guard().whyNotReady().or(membership::problem).or(this::missingEntries).stream(),
-                        slowDisk().or(() -> late).stream())
+                        options.guard().whyNotReady().or(membership::problem).or(health::missingEntries).stream(),
+                        health.slowDisk().or(() -> stale).stream())
                 .toList();
     }
 
@@ -266,31 +201,14 @@ public final class RaftGroupNode implements AutoCloseable {
         return division.getInfo().isLeaderReady();
     }
 
-    /** Voters and learners, as far as this node knows. Cheap. */
+    /** Returns the voters and learners that this node knows. Cheap. */
     public List<Member> members() {
         return membership.members();
     }
 
-    public Membership membership() {
-        return membership;
-    }
-
-    public MembershipChanges membershipChanges() {
-        return membershipChanges;
-    }
-
-    /** Peer id of the leader that this member knows. Cheap. */
+    /** Returns the peer id of the leader that this member knows. Cheap. */
     public Optional<String> leader() {
         return Optional.ofNullable(TermAndRole.leaderId(division.getInfo()));
-    }
-
-    /** Why there is no space for further records on this member's disk, and what to do; empty if there is. */
-    public Optional<String> storageFull() {
-        return health.storageFull();
-    }
-
-    public MemberHealth alarms() {
-        return health;
     }
 
     /** See {@link FollowerFields#heardBy}. Empty unless this member leads. */
@@ -298,49 +216,12 @@ public final class RaftGroupNode implements AutoCloseable {
         return FollowerFields.heardBy(division);
     }
 
-    /** The size of the WAL about a second ago; empty right after the start. */
+    /** Returns the size of the WAL about a second ago. Empty right after the start. */
     public Optional<WalSize> walSize() {
         return storage.walSize();
     }
 
-    /** Bytes free on this member's disk. */
-    public long freeDiskBytes() {
-        return health.freeDiskBytes();
-    }
-
-    /** What is wrong with this member's disk if it is much slower than those of the others, or hangs; otherwise empty. */
-    public Optional<String> slowDisk() {
-        return health.slowDisk();
-    }
-
-    /** Which acknowledged entries are missing, here or at the leader, and what follows from that; empty if none are. */
-    public Optional<String> missingEntries() {
-        return health.missingEntries();
-    }
-
-    /**
-     * Why this member may be behind its group, as the end of a sentence about this node; empty if it follows. A member that is
-     * behind should not answer requests for recent data.
-     */
-    public Optional<String> stale() {
-        return watch.stale();
-    }
-
-    /** Number of damaged places in the log, and of lost index files, that are not repaired yet. */
-    public int damagedPlaces() {
-        return storage().damagedPlaces();
-    }
-
-    /** Number of ranges of entries that no member has, and whose loss has not been accepted. */
-    public int lostRanges() {
-        return storage().lostRanges();
-    }
-
-    public StorageMaintenance storage() {
-        return storage.maintenance();
-    }
-
-    /** Index of the latest durable snapshot of this member, or -1. */
+    /** Returns the index of the latest durable snapshot of this member, or -1. */
     public long latestSnapshot() {
         SnapshotInfo latest = stateMachine.getLatestSnapshot();
         return latest == null ? RaftLog.INVALID_LOG_INDEX : latest.getIndex();
@@ -349,7 +230,7 @@ public final class RaftGroupNode implements AutoCloseable {
     // ---- control
 
     /**
-     * Takes a snapshot of the applied state. Blocks until it is durable; commands are not applied meanwhile.
+     * Takes a snapshot of the applied state. Blocks until it is durable.
      *
      * @return the last index that it covers
      */
@@ -357,18 +238,9 @@ public final class RaftGroupNode implements AutoCloseable {
         return snapshots.take();
     }
 
-    public GroupSnapshots snapshots() {
-        return snapshots;
-    }
-
-    /** Takes a snapshot and frees all space that is no longer needed. */
-    void makeRoom() throws IOException {
-        snapshots.makeRoom();
-    }
-
     /**
      * If this member leads, hands leadership to the member with the most entries. Best effort. Before an orderly stop, this
-     * spares the others an election timeout.
+     * saves the others from waiting for an election timeout.
      */
     public void transferLeadership(Duration timeout) {
         transferLeadership(timeout, id -> true);
@@ -384,21 +256,11 @@ public final class RaftGroupNode implements AutoCloseable {
     public void close() throws IOException {
         if (closed.compareAndSet(false, true)) {
             watchdog.disarm();
-
             storage().stop();
             timer.shutdownNow();
             try (var _ = indexThread) {
                 server.close();
             }
         }
-    }
-
-    /** Returns for how long the last snapshot has held up applying, if one was taken since the start. */
-    public Optional<Duration> snapshotPause() {
-        return stateMachine.snapshotPause();
-    }
-
-    public RaftServer.Division division() {
-        return division;
     }
 }

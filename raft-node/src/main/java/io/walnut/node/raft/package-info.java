@@ -1,12 +1,13 @@
 /**
  * A node's member of the Raft group. Apache Ratis runs the protocol, our WAL stores the log, and the named logs are the state
- * machine.
+ * machine. This package assembles the member ({@code GroupStart}) from the packages below it, and is its facade ({@link
+ * io.walnut.node.raft.RaftGroupNode}).
  *
  * <pre>
- *   submit(command) -> Ratis division -> WalRaftLog -> Wal (index = LSN)
- *                            |  committed
- *                            v
- *                   WalnutStateMachine -> io.walnut.wal.logs (offsets -> LSN)   <- find, read (LogView)
+ *   GroupWrites -> Ratis division -> WalRaftLog -> Wal (index = LSN)
+ *                        |  committed
+ *                        v
+ *               WalnutStateMachine -> io.walnut.wal.logs (offsets -> LSN) -> LogView
  * </pre>
  *
  * <p>The Raft log is also the store for records: each node writes an entry once, and applying it only updates an index in memory.

@@ -41,7 +41,8 @@ class DamagedTailTest {
             await(
                     "all vote",
                     () -> cluster.ids().stream()
-                            .allMatch(id -> cluster.node(id).missingEntries().isEmpty()));
+                            .allMatch(id ->
+                                    cluster.node(id).health().missingEntries().isEmpty()));
             String old = cluster.awaitLeader();
             List<String> others =
                     cluster.ids().stream().filter(id -> !id.equals(old)).toList();
@@ -73,7 +74,8 @@ class DamagedTailTest {
             cluster.awaitEqual();
             await(
                     "it votes again",
-                    () -> back.damagedPlaces() == 0 && back.missingEntries().isEmpty());
+                    () -> back.storage().damagedPlaces() == 0
+                            && back.health().missingEntries().isEmpty());
             assertThat(cluster.state(old).texts()).containsExactly("before", "after");
             assertThat(back.storage().progress().repairedEntries()).isZero();
             assertThat(cluster.failures()).isEmpty();
@@ -105,7 +107,8 @@ class DamagedTailTest {
             await(
                     "all vote",
                     () -> cluster.ids().stream()
-                            .allMatch(id -> cluster.node(id).missingEntries().isEmpty()));
+                            .allMatch(id ->
+                                    cluster.node(id).health().missingEntries().isEmpty()));
             for (String id : cluster.ids()) {
                 cluster.stop(id);
             }
@@ -115,7 +118,7 @@ class DamagedTailTest {
             ElectionPause.standNow(cluster.start("n1").division(), Duration.ZERO);
             await("a request for its vote", () -> asked.get() > 0);
             assertThat(answered).hasValue(0);
-            assertThat(damaged.damagedPlaces()).isOne();
+            assertThat(damaged.storage().damagedPlaces()).isOne();
 
             withheld.set(false);
             cluster.submit("after");
@@ -143,8 +146,8 @@ class DamagedTailTest {
             RaftGroupNode damaged = own.start("n1");
             damaged.storage().scrub();
             await("an attempt", () -> !damaged.storage().progress().busy());
-            assertThat(damaged.damagedPlaces()).isOne();
-            assertThat(damaged.lostRanges()).isZero();
+            assertThat(damaged.storage().damagedPlaces()).isOne();
+            assertThat(damaged.storage().lostRanges()).isZero();
         }
     }
 

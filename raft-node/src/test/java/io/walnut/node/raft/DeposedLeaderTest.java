@@ -62,12 +62,13 @@ class DeposedLeaderTest {
     void afterAReadThatWasConfirmedAtTheSameIndex() throws Exception {
         long before = append(leader, "before");
         awaitQuiet(before);
-        assertThat(cluster.node(leader).readBarrier().get(10, TimeUnit.SECONDS)).isGreaterThanOrEqualTo(before);
+        assertThat(cluster.node(leader).reads().readBarrier().get(10, TimeUnit.SECONDS))
+                .isGreaterThanOrEqualTo(before);
 
         gate.cutOff(leader);
         elect(second, leader);
         long acknowledged = append(second, "acknowledged");
-        CompletableFuture<Long> read = cluster.node(leader).readBarrier();
+        CompletableFuture<Long> read = cluster.node(leader).reads().readBarrier();
 
         assertIsNotOlder(leader, read, acknowledged);
     }
@@ -77,13 +78,13 @@ class DeposedLeaderTest {
         long before = append(leader, "before");
         awaitQuiet(before);
         gate.holdAnswersTo(leader);
-        CompletableFuture<Long> earlier = cluster.node(leader).readBarrier();
+        CompletableFuture<Long> earlier = cluster.node(leader).reads().readBarrier();
         await("answers to the earlier read", () -> gate.held() >= 2);
 
         gate.cutOff(leader);
         elect(second, leader);
         long acknowledged = append(second, "acknowledged");
-        CompletableFuture<Long> read = cluster.node(leader).readBarrier();
+        CompletableFuture<Long> read = cluster.node(leader).reads().readBarrier();
         gate.release();
 
         assertThat(earlier.get(10, TimeUnit.SECONDS)).isBetween(before, acknowledged - 1);
@@ -106,7 +107,7 @@ class DeposedLeaderTest {
         gate.cutOff(second);
         elect(third, second);
         long acknowledged = append(third, "acknowledged");
-        CompletableFuture<Long> read = cluster.node(second).readBarrier();
+        CompletableFuture<Long> read = cluster.node(second).reads().readBarrier();
         gate.release();
         await("the first entry committed", () -> cluster.node(second).isReadyLeader() || read.isDone());
 
@@ -122,20 +123,21 @@ class DeposedLeaderTest {
         await(
                 "a leader",
                 () -> cluster.node(third).leader().filter(second::equals).isPresent());
-        CompletableFuture<Long> read = cluster.node(third).readBarrier();
+        CompletableFuture<Long> read = cluster.node(third).reads().readBarrier();
         assertThat(read)
                 .failsWithin(Duration.ofSeconds(4))
                 .withThrowableOfType(ExecutionException.class)
                 .withCauseInstanceOf(SubmitException.class);
         gate.release();
         await("a leader that is ready", () -> cluster.node(second).isReadyLeader());
-        assertThat(cluster.node(third).readBarrier().get(10, TimeUnit.SECONDS)).isPositive();
+        assertThat(cluster.node(third).reads().readBarrier().get(10, TimeUnit.SECONDS))
+                .isPositive();
     }
 
     /** Lets the read end while the member is cut off, and then checks a read during which it hears from the others again. */
     private void assertIsNotOlder(String deposed, CompletableFuture<Long> read, long acknowledged) throws Exception {
         assertFailsOrSees(read, acknowledged);
-        CompletableFuture<Long> next = cluster.node(deposed).readBarrier();
+        CompletableFuture<Long> next = cluster.node(deposed).reads().readBarrier();
         gate.heal();
         assertFailsOrSees(next, acknowledged);
     }
@@ -151,6 +153,7 @@ class DeposedLeaderTest {
     private long append(String member, String text) throws Exception {
         await("readiness to lead", () -> cluster.node(member).isReadyLeader());
         return cluster.node(member)
+                .writes()
                 .submit(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)))
                 .get(10, TimeUnit.SECONDS)
                 .index();

@@ -153,7 +153,9 @@ class ForgetfulDiskTest {
         }
         for (String id : wiped) {
             cluster.start(id);
-            await("its abstention", () -> cluster.node(id).missingEntries().isPresent());
+            await(
+                    "its abstention",
+                    () -> cluster.node(id).health().missingEntries().isPresent());
         }
         votesGiven.clear();
         votesDenied.clear();
@@ -202,7 +204,7 @@ class ForgetfulDiskTest {
         }
         lost = (to, _) -> to.equals(victim);
 
-        assertThat(cluster.start(victim).missingEntries()).isPresent();
+        assertThat(cluster.start(victim).health().missingEntries()).isPresent();
         lost = (_, _) -> false;
         awaitVoters();
     }
@@ -224,7 +226,7 @@ class ForgetfulDiskTest {
             confirmationsAsked.clear();
             cluster.start(victim);
             await("two attempts", () -> Collections.frequency(confirmationsAsked, victim) >= 2);
-            assertThat(cluster.node(victim).missingEntries()).isPresent();
+            assertThat(cluster.node(victim).health().missingEntries()).isPresent();
             assertThat(cluster.node(victim).leader()).isEmpty();
             cluster.stop(victim);
         }
@@ -258,7 +260,7 @@ class ForgetfulDiskTest {
         cluster.close();
         for (String id : cluster.ids()) {
             Files.delete(cluster.groupDirectory(id).resolve("votes"));
-            assertThat(cluster.start(id).missingEntries()).isPresent();
+            assertThat(cluster.start(id).health().missingEntries()).isPresent();
             cluster.stop(id);
             Files.delete(cluster.groupDirectory(id).resolve("promised"));
         }
@@ -314,7 +316,7 @@ class ForgetfulDiskTest {
         String outcome;
         try {
             RaftGroupNode node = cluster.start(victim);
-            outcome = node.missingEntries().orElse("whole");
+            outcome = node.health().missingEntries().orElse("whole");
             if (outcome.equals("whole")) {
                 assertThat(node.status().term()).isEqualTo(before.term());
                 assertThat(node.status().durableIndex()).isGreaterThanOrEqualTo(before.commitIndex());
@@ -328,7 +330,7 @@ class ForgetfulDiskTest {
         awaitVoters();
         assertThat(cluster.failures()).isEmpty();
         for (RecordingState.Command command : cluster.state(victim).commands()) {
-            assertThat(UTF_8.decode(cluster.node(victim).readCommand(command.lsn()))
+            assertThat(UTF_8.decode(cluster.node(victim).reads().readCommand(command.lsn()))
                             .toString())
                     .isEqualTo(command.text());
         }
@@ -399,6 +401,7 @@ class ForgetfulDiskTest {
         await(
                 "all votes",
                 () -> cluster.ids().stream()
-                        .allMatch(id -> cluster.node(id).missingEntries().isEmpty()));
+                        .allMatch(
+                                id -> cluster.node(id).health().missingEntries().isEmpty()));
     }
 }

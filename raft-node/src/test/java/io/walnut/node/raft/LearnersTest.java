@@ -78,8 +78,8 @@ class LearnersTest {
             assertThat(leader.status().matchIndexes()).hasSize(1).doesNotContainKey(learner);
             cluster.stop(leader.status().matchIndexes().keySet().iterator().next());
 
-            var read = leader.readBarrier();
-            var append = leader.submit(UTF_8.encode("on two of three"));
+            var read = leader.reads().readBarrier();
+            var append = leader.writes().submit(UTF_8.encode("on two of three"));
             long last = leader.status().lastIndex();
             await("the learner's copy", () -> cluster.node(learner).status().durableIndex() >= last);
 

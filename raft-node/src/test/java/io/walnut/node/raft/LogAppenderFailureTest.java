@@ -90,6 +90,7 @@ class LogAppenderFailureTest {
         cluster.stop(second);
 
         assertThat(cluster.node(leader)
+                        .writes()
                         .submit(ByteBuffer.wrap("after".getBytes(StandardCharsets.UTF_8)))
                         .get(10, TimeUnit.SECONDS)
                         .index())
@@ -108,7 +109,7 @@ class LogAppenderFailureTest {
         streams.clear();
         heartbeats.clear();
         cluster.start(first);
-        await("the damage is met", () -> cluster.node(leader).damagedPlaces() > 0);
+        await("the damage is met", () -> cluster.node(leader).storage().damagedPlaces() > 0);
 
         int before = count(heartbeats, first);
         await("heartbeats", () -> count(heartbeats, first) >= before + 3);

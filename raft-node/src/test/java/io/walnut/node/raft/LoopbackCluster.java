@@ -65,8 +65,8 @@ public final class LoopbackCluster implements AutoCloseable {
         await(
                 "all members vote",
                 () -> cluster.running.values().stream()
-                        .allMatch(node -> node.appliedIndex() >= 0
-                                && node.missingEntries().isEmpty()));
+                        .allMatch(node -> node.reads().appliedIndex() >= 0
+                                && node.health().missingEntries().isEmpty()));
         return cluster;
     }
 
@@ -140,6 +140,7 @@ public final class LoopbackCluster implements AutoCloseable {
             String leader = awaitLeader();
             try {
                 return node(leader)
+                        .writes()
                         .submit(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)))
                         .orTimeout(DEADLINE.toSeconds(), TimeUnit.SECONDS)
                         .join();

@@ -120,7 +120,7 @@ class LostEntriesTest {
         electionTimeout = LoopbackCluster.HASTY;
         int askedByIt = votesAsked(away);
         cluster.start(lossy);
-        assertThat(cluster.node(lossy).missingEntries()).isPresent();
+        assertThat(cluster.node(lossy).health().missingEntries()).isPresent();
         cluster.start(away);
         int asked = votesAsked(lossy);
         await("votes were asked for", () -> votesAsked(lossy) >= asked + 3);
@@ -135,14 +135,14 @@ class LostEntriesTest {
         cluster.start(away);
         cluster.stop(lossy);
         cluster.start(lossy);
-        assertThat(cluster.node(lossy).missingEntries())
+        assertThat(cluster.node(lossy).health().missingEntries())
                 .as("after another restart")
                 .isPresent();
 
         cluster.start(whole);
         cluster.awaitEqual();
         assertThat(cluster.state(away).texts()).hasSize(EARLY + LATE);
-        await("its vote", () -> cluster.node(lossy).missingEntries().isEmpty());
+        await("its vote", () -> cluster.node(lossy).health().missingEntries().isEmpty());
         cluster.stop(whole);
         cluster.submit("the vote counts again");
     }
@@ -162,7 +162,7 @@ class LostEntriesTest {
         cluster.start(lossy);
 
         cluster.awaitEqual();
-        await("its vote", () -> cluster.node(lossy).missingEntries().isEmpty());
+        await("its vote", () -> cluster.node(lossy).health().missingEntries().isEmpty());
     }
 
     @Test
@@ -171,7 +171,7 @@ class LostEntriesTest {
         submit("early", EARLY);
         cluster.awaitEqual();
         String follower = cluster.aFollower();
-        long applied = cluster.node(follower).appliedIndex();
+        long applied = cluster.node(follower).reads().appliedIndex();
         await("the leader's memory", () -> remembered.getOrDefault(follower, -1L) >= applied);
     }
 
@@ -234,7 +234,7 @@ class LostEntriesTest {
     /** What is on a member's disk now: what a crash would leave. Waits until the member has written down how far its log reaches. */
     private Path imageOf(String member) {
         Path group = cluster.groupDirectory(member);
-        long applied = cluster.node(member).appliedIndex();
+        long applied = cluster.node(member).reads().appliedIndex();
         await("the watermark", () -> watermarkIndex(group) >= applied);
         Path image = directory.resolve("image-of-" + member);
         await("a whole copy", () -> copy(group, image));

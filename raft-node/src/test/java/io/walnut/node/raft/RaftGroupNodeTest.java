@@ -47,7 +47,7 @@ class RaftGroupNodeTest {
             RaftGroupNode leader = cluster.node(cluster.awaitLeader());
             List<CompletableFuture<Applied>> appends = new ArrayList<>();
             for (int i = 0; i < 500; i++) {
-                appends.add(leader.submit(text("command " + i)));
+                appends.add(leader.writes().submit(text("command " + i)));
             }
             for (int i = 0; i < appends.size(); i++) {
                 assertThat(appends.get(i).get(30, TimeUnit.SECONDS).result().getInt(0))
@@ -85,7 +85,7 @@ class RaftGroupNodeTest {
             cluster.state("n1").needOnlyFrom(Long.MAX_VALUE);
             cluster.submit("the trim");
 
-            cluster.node("n1").makeRoom();
+            cluster.node("n1").snapshots().makeRoom();
 
             await("segments are gone", () -> segmentFiles(cluster.groupDirectory("n1")) <= 4);
             cluster.submit("after");
@@ -127,7 +127,7 @@ class RaftGroupNodeTest {
                 cluster.submit("x".repeat(1 << 20));
             }
             RaftGroupNode node = cluster.node("n1");
-            assertThat(node.damagedPlaces()).isZero();
+            assertThat(node.storage().damagedPlaces()).isZero();
             Path first;
             try (var files = Files.list(cluster.groupDirectory("n1").resolve("wal"))) {
                 first = files.filter(path -> path.toString().endsWith(".seg"))
@@ -140,10 +140,10 @@ class RaftGroupNodeTest {
             }
 
             for (int i = 0; i < 3; i++) {
-                assertThatThrownBy(() -> node.readCommand(damaged)).isInstanceOf(WalCorruptException.class);
+                assertThatThrownBy(() -> node.reads().readCommand(damaged)).isInstanceOf(WalCorruptException.class);
             }
-            assertThat(node.damagedPlaces()).isOne();
-            assertThat(node.readCommand(good).remaining()).isEqualTo(1 << 20);
+            assertThat(node.storage().damagedPlaces()).isOne();
+            assertThat(node.reads().readCommand(good).remaining()).isEqualTo(1 << 20);
         }
     }
 
@@ -161,7 +161,7 @@ class RaftGroupNodeTest {
             String leader = cluster.awaitLeader();
             String follower = cluster.aFollower();
             await("the follower knows", () -> cluster.node(follower).leader().isPresent());
-            assertThat(failure(cluster.node(follower).submit(text("x"))))
+            assertThat(failure(cluster.node(follower).writes().submit(text("x"))))
                     .isInstanceOfSatisfying(
                             SubmitException.NotLeader.class,
                             e -> assertThat(e.leaderId()).hasValue(leader));
@@ -200,7 +200,7 @@ class RaftGroupNodeTest {
             cluster.awaitEqual();
             RaftGroupNode leader = cluster.node(cluster.awaitLeader());
             gate.holdAnswersTo(leader.status().nodeId());
-            var applied = leader.submit(ByteBuffer.wrap(new byte[] {'x'}));
+            var applied = leader.writes().submit(ByteBuffer.wrap(new byte[] {'x'}));
             long last = leader.status().lastIndex();
             await("the local sync", () -> leader.status().durableIndex() >= last);
 
@@ -242,7 +242,7 @@ class RaftGroupNodeTest {
                     cluster.stop(id);
                 }
             }
-            CompletableFuture<Applied> lost = cluster.node(leader).submit(text("lost?"));
+            CompletableFuture<Applied> lost = cluster.node(leader).writes().submit(text("lost?"));
             assertThat(failure(lost))
                     .isInstanceOfAny(SubmitException.OutcomeUnknown.class, SubmitException.NotLeader.class);
         }
@@ -255,7 +255,7 @@ class RaftGroupNodeTest {
             await("the follower knows", () -> cluster.node(follower).leader().isPresent());
             for (int i = 0; i < 20; i++) {
                 Applied applied = cluster.submit("command " + i);
-                long seen = cluster.node(follower).readBarrier().get(30, TimeUnit.SECONDS);
+                long seen = cluster.node(follower).reads().readBarrier().get(30, TimeUnit.SECONDS);
                 assertThat(seen).isGreaterThanOrEqualTo(applied.index());
                 assertThat(cluster.state(follower).texts()).hasSizeGreaterThan(i);
             }
@@ -338,7 +338,7 @@ class RaftGroupNodeTest {
             RaftGroupNode leader = cluster.node(cluster.awaitLeader());
             List<CompletableFuture<Applied>> appends = new ArrayList<>();
             for (int i = 0; i < 3 * FollowerRetention.PRESERVED_ENTRIES; i++) {
-                appends.add(leader.submit(text(i + filler)));
+                appends.add(leader.writes().submit(text(i + filler)));
             }
             CompletableFuture.allOf(appends.toArray(CompletableFuture[]::new)).get(60, TimeUnit.SECONDS);
             cluster.awaitEqual();
@@ -353,7 +353,7 @@ class RaftGroupNodeTest {
             cluster.awaitEqual();
             assertThat(cluster.state(follower).appliedSinceLoad()).isLessThan(2 * FollowerRetention.PRESERVED_ENTRIES);
             for (RecordingState.Command command : cluster.state(follower).commands()) {
-                assertThat(utf8(cluster.node(follower).readCommand(command.lsn())))
+                assertThat(utf8(cluster.node(follower).reads().readCommand(command.lsn())))
                         .isEqualTo(command.text());
             }
             cluster.stop(follower);
@@ -414,7 +414,7 @@ class RaftGroupNodeTest {
         try (LoopbackCluster cluster =
                 LoopbackCluster.started(directory, 1, options -> options.withMaxEntryBytes(64 * 1024))) {
             String leader = cluster.awaitLeader();
-            assertThatThrownBy(() -> cluster.node(leader).submit(ByteBuffer.allocate(64 * 1024 + 1)))
+            assertThatThrownBy(() -> cluster.node(leader).writes().submit(ByteBuffer.allocate(64 * 1024 + 1)))
                     .isInstanceOf(IllegalArgumentException.class);
             cluster.submit("x".repeat(64 * 1024));
             assertThat(cluster.node(leader).isReadyLeader()).isTrue();

@@ -37,7 +37,7 @@ class ReadBarrierBench {
             AtomicBoolean ended = new AtomicBoolean();
             Thread appends = Thread.ofPlatform().start(() -> {
                 while (!ended.get()) {
-                    leader.submit(ByteBuffer.wrap(new byte[100])).join();
+                    leader.writes().submit(ByteBuffer.wrap(new byte[100])).join();
                 }
             });
             runAll(", beside appends, one after the other", leader, follower);
@@ -62,7 +62,7 @@ class ReadBarrierBench {
         while (System.nanoTime() - begin < TimeUnit.SECONDS.toNanos(seconds)) {
             permits.acquire();
             long asked = System.nanoTime();
-            CompletableFuture<?> _ = node.readBarrier().whenComplete((_, failure) -> {
+            CompletableFuture<?> _ = node.reads().readBarrier().whenComplete((_, failure) -> {
                 if (failure == null) {
                     micros.recordValue(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - asked));
                 } else {

@@ -69,7 +69,7 @@ class SlowDiskTest {
     }
 
     private CompletableFuture<Applied> submitTo(String id, String text) {
-        return cluster.node(id).submit(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
+        return cluster.node(id).writes().submit(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
     }
 
     private String awaitLeaderOtherThan(String id) {
@@ -101,14 +101,14 @@ class SlowDiskTest {
 
         await(
                 "the hang is noticed",
-                () -> cluster.node(slow).slowDisk().orElse("").contains("does not answer"));
+                () -> cluster.node(slow).health().slowDisk().orElse("").contains("does not answer"));
         RaftStatus status = cluster.node(slow).status();
         assertThat(status.troubles())
                 .singleElement()
                 .asString()
                 .contains("the disk of node " + slow + " does not answer");
         assertThat(status.whyNotReady(cluster.node(slow).isReadyLeader())).isPresent();
-        assertThat(cluster.node(slow).stale()).isPresent();
+        assertThat(cluster.node(slow).reads().stale()).isPresent();
 
         delay(slow, Duration.ZERO);
         await(slow + " follows", () -> cluster.state(slow).texts().contains("after"));

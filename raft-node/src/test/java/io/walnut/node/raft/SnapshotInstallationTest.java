@@ -81,7 +81,7 @@ class SnapshotInstallationTest {
         cluster.submit("after");
         cluster.awaitEqual();
         assertThat(cluster.node(follower).latestSnapshot()).isGreaterThan(entry);
-        assertThat(cluster.node(follower).readCommand(entry)).isEqualTo(UTF_8.encode("x".repeat(600_000)));
+        assertThat(cluster.node(follower).reads().readCommand(entry)).isEqualTo(UTF_8.encode("x".repeat(600_000)));
         assertThat(cluster.failures()).isEmpty();
     }
 

@@ -37,14 +37,14 @@ final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
             if (!group.isReadyLeader()) {
                 throw ServiceException.notLeader(group.status().nodeId(), group.leader());
             }
-            group.alarms().board().clear(request.getNodeId(), kind);
+            group.health().alarms().clear(request.getNodeId(), kind);
             return list();
         });
     }
 
     private AlarmList list() {
         AlarmList.Builder list = AlarmList.newBuilder();
-        for (Alarm alarm : group.alarms().board().all()) {
+        for (Alarm alarm : group.health().alarms().all()) {
             list.addAlarms(AlarmInfo.newBuilder()
                     .setNodeId(alarm.node())
                     .setKind(alarm.kind().toString())

@@ -31,7 +31,7 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
     }
 
     private HashResponse hashOf(HashRequest request) throws ServiceException, ExecutionException, InterruptedException {
-        long applied = group.readBarrier().get(); // the barrier limits the time
+        long applied = group.reads().readBarrier().get(); // the barrier limits the time
         long index = request.hasIndex() ? request.getIndex() : applied;
         try {
             RecordHash.Sum sum = RecordHash.of(

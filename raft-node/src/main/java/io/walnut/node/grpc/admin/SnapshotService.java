@@ -52,7 +52,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
         answer(client, () -> {
             long completeMs = request.getAllowStale() ? 0 : System.currentTimeMillis();
             if (!request.getAllowStale()) {
-                group.readBarrier().get(1, TimeUnit.MINUTES);
+                group.reads().readBarrier().get(1, TimeUnit.MINUTES);
             }
             HeldSnapshots.Held held = group.snapshots().hold(request.getHold());
             var response = HoldSnapshotResponse.newBuilder()

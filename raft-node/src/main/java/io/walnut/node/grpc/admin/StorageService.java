@@ -81,6 +81,6 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
                 .setScrubbedBytes(progress.scrubbedBytes())
                 .setRepairedEntries(progress.repairedEntries())
                 .setFreedBytes(progress.freedBytes())
-                .setDamagedPlaces(group.damagedPlaces());
+                .setDamagedPlaces(group.storage().damagedPlaces());
     }
 }

@@ -48,7 +48,7 @@ public final class AlarmWatch {
         this.nodeId = division.getId().toString();
         this.division = division;
         this.health = health;
-        this.board = health.board();
+        this.board = health.alarms();
         this.hasFutureTime = hasFutureTime;
     }
 
@@ -60,7 +60,7 @@ public final class AlarmWatch {
     public static PeerCall.Interceptor receiver(MemberHealth health, Predicate<String> isLeader) {
         return PeerRequests.serve(REQUEST, (from, bytes) -> {
             if (isLeader.test(from)) {
-                health.board().adopt(bytes.toByteArray());
+                health.alarms().adopt(bytes.toByteArray());
             }
             return ByteString.copyFromUtf8(Integer.toString(health.troubles()));
         });

@@ -63,7 +63,7 @@ public final class MemberHealth {
     }
 
     /** Returns this member's copy of the cluster's alarms. */
-    public AlarmBoard board() {
+    public AlarmBoard alarms() {
         return alarms;
     }
 

@@ -57,8 +57,8 @@ final class MaintenanceLoop {
     final Thread thread;
     final CompletableFuture<Boolean> stopped = new CompletableFuture<>();
 
-    final AtomicBoolean scrubAsked = new AtomicBoolean();
-    final AtomicBoolean cleaningAsked = new AtomicBoolean();
+    final AtomicBoolean scrubRequested = new AtomicBoolean();
+    final AtomicBoolean cleaningRequested = new AtomicBoolean();
     final AtomicReference<OffsetRanges> accepted = new AtomicReference<>(OffsetRanges.NONE);
     final AtomicLong repaired = new AtomicLong();
     final AtomicLong scrubbed = new AtomicLong();
@@ -68,7 +68,7 @@ final class MaintenanceLoop {
     /** The last failure since an operator has asked for something, or an empty string. */
     volatile String failure = "";
 
-    private final AtomicLong asked = new AtomicLong();
+    private final AtomicLong requests = new AtomicLong();
     private volatile long answered;
     /** Whether any member answered during the last attempt to repair. */
     private volatile boolean reachedOthers;
@@ -129,26 +129,26 @@ final class MaintenanceLoop {
     }
 
     /** Sets one of the requests, and wakes the thread. Thread-safe. */
-    void ask(Runnable request) {
+    void request(Runnable change) {
         failure = "";
-        request.run();
-        asked.incrementAndGet();
+        change.run();
+        requests.incrementAndGet();
         LockSupport.unpark(thread);
     }
 
     /** Whether a request has not been carried out yet. Thread-safe. */
     boolean isBusy() {
-        return answered != asked.get();
+        return answered != requests.get();
     }
 
     /** Whether other members have been asked for all damaged entries, and could not supply them. Thread-safe. */
-    boolean hasAskedInVain() {
+    boolean othersHaveNoCopy() {
         return reachedOthers && tried == damage.findings();
     }
 
     private void loop() {
         while (!stopped.isDone()) {
-            long request = asked.get();
+            long request = requests.get();
             attempt("repair its index", this::repairIndex);
             attempt("check its log", this::checkGaps);
             attempt("store its history of terms", this::storeTerms);
@@ -254,7 +254,7 @@ final class MaintenanceLoop {
     private void scrub() throws IOException {
         // A follower waits for this segment, and a whole pass may take hours.
         damage.takeSuspectedEntry().ifPresent(index -> ScrubPass.verifySegmentOf(store.wal(), damage, index));
-        boolean wanted = scrubAsked.getAndSet(false) || (!urgent && now() >= suspicionAt && damage.takeSuspicion());
+        boolean wanted = scrubRequested.getAndSet(false) || (!urgent && now() >= suspicionAt && damage.takeSuspicion());
         if (wanted || (pass == null && now() >= scrubAt)) {
             scrubAt = now() + SCRUB_EVERY;
             if (wanted) {
@@ -350,7 +350,7 @@ final class MaintenanceLoop {
     }
 
     private void clean() throws IOException {
-        boolean requested = cleaningAsked.getAndSet(false);
+        boolean requested = cleaningRequested.getAndSet(false);
         if (requested || now() >= remeasureAt) {
             remeasureAt = now() + REMEASURE_EVERY;
             cleaner.remeasureAll();

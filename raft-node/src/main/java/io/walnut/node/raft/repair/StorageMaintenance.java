@@ -18,21 +18,21 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a member's files whole and small: scrubs them, repairs them from the other members, and runs the cleaner. Thread-safe. */
+/** Keeps a member's files intact and small: scrubs them, repairs them from the other members, and runs the cleaner. Thread-safe. */
 public final class StorageMaintenance {
-    private static final Duration STOP = Duration.ofSeconds(5);
-    private static final int MOST_PLACES = 1_000;
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
+    private static final int MAX_PLACES = 1_000;
 
     private final Damage damage;
     private final long runId = ThreadLocalRandom.current().nextLong();
-    private volatile @Nullable MaintenanceLoop chores;
+    private volatile @Nullable MaintenanceLoop loop;
 
     /**
      * The work since the member started.
      *
      * @param runId differs after a restart
-     * @param busy whether something that an operator has asked for is not done yet
-     * @param failure why some of that could not be done, or an empty string
+     * @param busy whether an operator's request is still being carried out
+     * @param failure why such a request has failed, or an empty string
      */
     public record Progress(
             long runId, boolean busy, String failure, long scrubbedBytes, long repairedEntries, long freedBytes) {}
@@ -63,36 +63,37 @@ public final class StorageMaintenance {
     public void start(MemberStore store) {
         if (store.division().getRaftLog() instanceof WalRaftLog) {
             MaintenanceLoop started = new MaintenanceLoop(store);
-            chores = started;
-            damage.onFound(() -> LockSupport.unpark(started.thread));
+            loop = started;
+            damage.onNewDamage(() -> LockSupport.unpark(started.thread));
             started.thread.start();
         }
     }
 
     private MaintenanceLoop running() {
-        MaintenanceLoop now = chores;
-        if (now == null) {
+        MaintenanceLoop current = loop;
+        if (current == null) {
             throw new IllegalStateException("this node is starting");
         }
-        return now;
+        return current;
     }
 
     /** Describes the damage for {@link VotingRule#eligibility}. Never blocks. */
     public DamageFacts damageFacts() {
-        MaintenanceLoop now = chores;
+        MaintenanceLoop current = loop;
         if (damage.places() == 0) {
             return DamageFacts.NONE;
         }
-        if (now == null) {
+        if (current == null) {
             return new DamageFacts(true, damage.isRepairable(), false, false, false, false);
         }
         return new DamageFacts(
                 true,
                 damage.isRepairable(),
-                now.tried == damage.findings(),
-                damage.firstFrom(Math.min(now.store.snapshotIndex(), now.store.applied()) + 1) == Long.MAX_VALUE,
-                now.hasAskedInVain(),
-                !now.others.leader().isEmpty());
+                current.tried == damage.findings(),
+                damage.firstFrom(Math.min(current.store.snapshotIndex(), current.store.applied()) + 1)
+                        == Long.MAX_VALUE,
+                current.othersHaveNoCopy(),
+                !current.others.leader().isEmpty());
     }
 
     /** Returns the number of damaged places in the log, and of lost index files, that have not been repaired yet. */
@@ -102,46 +103,46 @@ public final class StorageMaintenance {
 
     /** Returns the number of ranges that no member has, and whose loss has not been accepted. */
     public int lostRanges() {
-        MaintenanceLoop now = chores;
-        return now == null ? 0 : now.lost.size();
+        MaintenanceLoop current = loop;
+        return current == null ? 0 : current.lost.size();
     }
 
     /** Returns the entries of each index file that neither its copy nor another member has repaired so far. */
     public List<LsnRange> lostIndexFiles() {
-        MaintenanceLoop now = chores;
-        return now == null
+        MaintenanceLoop current = loop;
+        return current == null
                 ? List.of()
-                : IndexRepair.files(now.store)
+                : IndexRepair.files(current.store)
                         .map(files -> files.lostRanges(LsnRange::new))
                         .orElse(List.of());
     }
 
     /** Begins to verify all files, and to repair what is damaged. */
     public void scrub() {
-        running().ask(() -> running().scrubAsked.set(true));
+        running().request(() -> running().scrubRequested.set(true));
     }
 
     /** Begins to clean, however little that frees. */
     public void clean() {
-        running().ask(() -> running().cleaningAsked.set(true));
+        running().request(() -> running().cleaningRequested.set(true));
     }
 
-    /** Begins to give up those of these entries that are applied and that, when asked once more, no member has. */
+    /** Begins to accept the loss of these entries. This affects only those that are applied and that no member has when it is asked again. */
     public void acceptLoss(OffsetRanges entries) {
-        running().ask(() -> running().accepted.accumulateAndGet(entries, OffsetRanges::union));
+        running().request(() -> running().accepted.accumulateAndGet(entries, OffsetRanges::union));
     }
 
     public Progress progress() {
-        MaintenanceLoop now = chores;
-        return now == null
+        MaintenanceLoop current = loop;
+        return current == null
                 ? new Progress(runId, false, "", 0, 0, 0)
                 : new Progress(
                         runId,
-                        now.isBusy(),
-                        now.failure,
-                        now.scrubbed.get(),
-                        now.repaired.get(),
-                        now.cleaner.freedBytes());
+                        current.isBusy(),
+                        current.failure,
+                        current.scrubbed.get(),
+                        current.repaired.get(),
+                        current.cleaner.freedBytes());
     }
 
     /** Returns the first damaged places. */
@@ -154,18 +155,18 @@ public final class StorageMaintenance {
         if (damaged.size() > 0 && store.state() instanceof LogsState logs) {
             OffsetRanges known = damaged.within(0, applied + 1);
             try {
-                places.addAll(DamagedRecords.find(logs.index(), known, lost, MOST_PLACES));
+                places.addAll(DamagedRecords.find(logs.index(), known, lost, MAX_PLACES));
             } catch (UncheckedIOException e) {
-                for (int i = 0; i < Math.min(known.size(), MOST_PLACES); i++) {
+                for (int i = 0; i < Math.min(known.size(), MAX_PLACES); i++) {
                     places.add(new Place(new LsnRange(known.from(i), known.to(i)), "", 0, 0, false));
                 }
             }
         }
         lostIndexFiles().stream()
-                .limit(MOST_PLACES - places.size())
+                .limit(MAX_PLACES - places.size())
                 .forEach(entries -> places.add(new Place(entries, "", 0, 0, false)));
         OffsetRanges later = damaged.within(applied + 1, Long.MAX_VALUE);
-        for (int i = 0; i < later.size() && places.size() < MOST_PLACES; i++) {
+        for (int i = 0; i < later.size() && places.size() < MAX_PLACES; i++) {
             places.add(new Place(
                     new LsnRange(later.from(i), later.to(i)),
                     "",
@@ -176,14 +177,14 @@ public final class StorageMaintenance {
         return places;
     }
 
-    /** Ends the work. To be called before the log is closed. */
+    /** Stops the work. Call this before the log is closed. */
     public void stop() {
-        MaintenanceLoop now = chores;
-        if (now != null) {
-            now.stopped.complete(true);
-            LockSupport.unpark(now.thread);
+        MaintenanceLoop current = loop;
+        if (current != null) {
+            current.stopped.complete(true);
+            LockSupport.unpark(current.thread);
             try {
-                var _ = now.thread.join(STOP);
+                var _ = current.thread.join(STOP_TIMEOUT);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

@@ -19,10 +19,6 @@ public final class AppliedSignal {
         listeners.add(listener);
     }
 
-    public void remove(LongConsumer listener) {
-        listeners.remove(listener);
-    }
-
     /** Calls the listeners in the current thread, which is the one that applies entries. They must return at once. */
     public void advance(long newIndex) {
         index = newIndex;

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Connects a log with its {@link LostEntryDetector}: each asks the other through this class. */
+/** Connects a log with its {@link LostEntryDetector}: each calls the other through this class. */
 public final class AcknowledgedEntries implements LostEntryDetector.Log {
     private static final Logger LOG = LoggerFactory.getLogger(AcknowledgedEntries.class);
 
@@ -71,12 +71,12 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         detector = current;
     }
 
-    boolean forbidReplacing(long index) {
+    boolean forbidsReplacing(long index) {
         LostEntryDetector current = detector;
         return current != null && current.forbidsReplacing(index);
     }
 
-    /** Durably gives up the vote, and then drops entries that this member may have acknowledged. They cannot win it back meanwhile. */
+    /** Durably gives up the vote, and then drops entries that this member may have acknowledged. Meanwhile they do not count as held. */
     void withoutVote(FlushIndex.WalChange drop) throws IOException {
         dropping = true;
         try {
@@ -87,14 +87,14 @@ public final class AcknowledgedEntries implements LostEntryDetector.Log {
         }
     }
 
-    void close(boolean inOrder) {
+    void close(boolean orderly) {
         LostEntryDetector current = detector;
         if (current != null) {
-            current.close(inOrder);
+            current.close(orderly);
         }
     }
 
-    /** Adds a {@link LeaderFields} to a request for a follower. */
+    /** Adds the {@link LeaderFields} to a request for a follower. */
     public AppendEntriesRequestProto withLeaderFields(
             AppendEntriesRequestProto request, String follower, @Nullable TermIndex matched) {
         LostEntryDetector current = detector;

@@ -174,7 +174,7 @@ public final class Damage {
     }
 
     /** Sets the listener for new damage. It must return at once. */
-    public void onFound(Runnable wake) {
+    public void onNewDamage(Runnable wake) {
         listener = wake;
     }
 }

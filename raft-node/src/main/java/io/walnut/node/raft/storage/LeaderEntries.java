@@ -120,7 +120,7 @@ final class LeaderEntries {
     /** Removes the entries that {@code entry} contradicts, and fails their commands. */
     private void truncateAt(Entry entry) throws WalStorageFullException {
         long index = entry.index();
-        if (index <= log.getLastCommittedIndex() || log.acknowledgedEntries().forbidReplacing(index)) {
+        if (index <= log.getLastCommittedIndex() || log.acknowledgedEntries().forbidsReplacing(index)) {
             throw new IllegalStateException(name + ": the leader's entry " + index + " of term " + entry.term()
                     + " contradicts a committed one of " + visible.termIndex(index));
         }

@@ -61,7 +61,7 @@ public final class ClusterOperations {
 
     public List<AlarmEntry> alarms(CallContext call) throws ServiceException {
         call.authorize(ServiceOperation.INSPECT_CLUSTER, "");
-        return group.alarms().board().all().stream()
+        return group.health().alarms().all().stream()
                 .map(alarm -> new AlarmEntry(
                         alarm.node(),
                         alarm.kind().toString(),
@@ -130,10 +130,10 @@ public final class ClusterOperations {
                 atLeastZero(status.firstIndex()),
                 atLeastZero(status.durableIndex()),
                 atLeastZero(status.snapshotIndex()),
-                group.storageFull().isPresent(),
-                group.slowDisk().isPresent(),
+                group.health().storageFull().isPresent(),
+                group.health().slowDisk().isPresent(),
                 status.whyNotReady(group.isReadyLeader()).orElse(""),
-                group.damagedPlaces(),
+                group.storage().damagedPlaces(),
                 LogIndex.VERSION,
                 diskSpace(),
                 members);
@@ -144,13 +144,13 @@ public final class ClusterOperations {
                 .map(size -> new NodeStatus.DiskSpace(
                         size.bytes(),
                         size.unneededBytes(),
-                        group.freeDiskBytes(),
+                        group.health().freeDiskBytes(),
                         group.logs().pages().index().oldestLog().orElse("")))
                 .orElse(null);
     }
 
     private List<String> activeAlarms(String id) {
-        return group.alarms().board().active().stream()
+        return group.health().alarms().active().stream()
                 .filter(alarm -> alarm.node().equals(id))
                 .map(alarm -> alarm.kind().toString())
                 .toList();

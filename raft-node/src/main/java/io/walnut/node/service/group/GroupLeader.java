@@ -45,7 +45,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
                         config.limits().entryBytes(),
                         config.limits().inFlightBytes()),
                 metrics);
-        this.freeSpace = new FreeSpaceGuard(group::storageFull, config.segmentBytes());
+        this.freeSpace = new FreeSpaceGuard(group.health()::storageFull, config.segmentBytes());
         this.heap = new HeapGuard(
                 group.logs().pages()::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
     }
@@ -71,7 +71,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
             }
             throw ServiceException.notLeader(nodeId, leader);
         }
-        Optional<String> stale = group.stale();
+        Optional<String> stale = group.reads().stale();
         if (stale.isPresent()) {
             throw ServiceException.askAnotherNode(nodeId, stale.get());
         }
@@ -196,7 +196,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
 
     /** Returns the time of the cluster. Blocks and fails like {@link #nowMs}. */
     public ClusterClock.Time time() throws ServiceException {
-        return group.clock().await().orElseThrow(this::whyNoTime);
+        return group.writes().clock().await().orElseThrow(this::whyNoTime);
     }
 
     private ServiceException whyNoTime() {

@@ -142,22 +142,23 @@ public final class GroupReplica implements LogReplica {
 
     @Override
     public long appliedIndex() {
-        return group.appliedIndex();
+        return group.reads().appliedIndex();
     }
 
     @Override
     public Optional<String> stale() {
-        return group.stale();
+        return group.reads().stale();
     }
 
     @Override
     public CompletableFuture<?> readBarrier() {
         // A node that has lost its group fails at once, because the barrier would not complete before the client's
         // timeout.
-        return group.stale()
+        return group.reads()
+                .stale()
                 .<CompletableFuture<?>>map(
                         why -> CompletableFuture.failedFuture(ServiceException.askAnotherNode(nodeId, why)))
-                .orElseGet(group::readBarrier);
+                .orElseGet(group.reads()::readBarrier);
     }
 
     @Override

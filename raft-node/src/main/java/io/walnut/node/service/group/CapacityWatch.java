@@ -1,12 +1,9 @@
-package io.walnut.node;
+package io.walnut.node.service.group;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.VoterDisks;
 import io.walnut.node.raft.members.Member;
-import io.walnut.node.raft.transport.FollowerFields;
-import io.walnut.node.service.group.GroupLeader;
-import io.walnut.node.service.group.HeapGuard;
 import io.walnut.node.task.PeriodicTask;
 import java.time.Duration;
 import java.util.HashMap;
@@ -17,71 +14,58 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a leader react to full disks, its own and those of the other nodes. While a majority has room, the cluster continues, and
- * a leader without room hands leadership to a node that has some. If no majority has room, the leader refuses appends at once and
- * says why, instead of waiting in vain for a majority.
+ * Passes what the members report about their disks and heaps to the leader's {@link FreeSpaceGuard} and {@link HeapGuard}. If no
+ * majority has free disk space, the leader then refuses appends at once and says why, instead of waiting for a majority.
  *
  * <p>Followers report on their disks with each heartbeat, before commits stall. A record that was accepted although no majority
- * has room for it blocks everything after it: a new leader could not commit anything in its term or serve reads, and no trim
+ * has space for it blocks everything after it: a new leader could not commit anything in its term or serve reads, and no trim
  * could free space. If the leader learns of full disks in time, the nodes still have the rest of the current segment and the one
  * that is already prepared.
  */
-final class StorageWatch implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(StorageWatch.class);
+public final class CapacityWatch implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(CapacityWatch.class);
 
     /** Usually short enough to learn of a full disk before the node's last prepared segment is full. */
-    private static final Duration EVERY = Duration.ofMillis(250);
+    private static final Duration INTERVAL = Duration.ofMillis(250);
 
     private final RaftGroupNode group;
     private final GroupLeader leader;
-    private final LogMaintenance maintenance;
-    private final StateUpgrade upgrade;
     private final String nodeId;
     private final ScheduledExecutorService timer;
 
-    // Owned by decide(), which runs in one thread at a time.
+    // Owned by the thread of the timer.
     private boolean refusing;
 
-    StorageWatch(RaftGroupNode group, GroupLeader leader, LogMaintenance maintenance, NodeConfig config) {
+    public CapacityWatch(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
         this.group = group;
         this.leader = leader;
-        this.maintenance = maintenance;
-        this.upgrade = new StateUpgrade(maintenance);
         this.nodeId = config.nodeId();
         this.timer = Executors.newSingleThreadScheduledExecutor(
-                Thread.ofPlatform().daemon().name("storage-watch").factory());
-        new PeriodicTask("check for full disks", this::decide).schedule(timer, EVERY, EVERY);
-        new PeriodicTask("check for full heaps", this::watchHeaps).schedule(timer, EVERY, EVERY);
+                Thread.ofPlatform().daemon().name("capacity-watch").factory());
+        new PeriodicTask("check for full disks", this::checkDisks).schedule(timer, INTERVAL, INTERVAL);
+        new PeriodicTask("check for full heaps", this::checkHeaps).schedule(timer, INTERVAL, INTERVAL);
     }
 
     /** Reports this node's heap, and learns the limits of the followers. */
-    private void watchHeaps() {
+    private void checkHeaps() {
         HeapGuard heap = leader.heap();
-        group.alarms().reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
+        group.health().reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
         Map<String, Long> limits = new HashMap<>();
-        group.followers().forEach((id, note) -> {
-            if (note.heapLimitBytes() > 0) {
-                limits.put(id, note.heapLimitBytes());
+        group.followers().forEach((id, fields) -> {
+            if (fields.heapLimitBytes() > 0) {
+                limits.put(id, fields.heapLimitBytes());
             }
         });
         heap.heard(limits, group.members().stream().map(Member::id).toList());
     }
 
-    private void decide() {
+    private void checkDisks() {
         if (!group.isReadyLeader()) {
             refuse("");
             return;
         }
-        Map<String, FollowerFields> followers = group.followers();
-        followers.forEach((id, note) -> upgrade.heard(id, note.stateVersion()));
-        upgrade.decide(
-                group.members().stream()
-                        .map(Member::id)
-                        .filter(id -> !id.equals(nodeId))
-                        .toList(),
-                followers.keySet());
-        maintenance.correctTime();
-        VoterDisks disks = VoterDisks.of(nodeId, group.storageFull().isPresent(), group.members(), followers);
+        VoterDisks disks =
+                VoterDisks.of(nodeId, group.health().storageFull().isPresent(), group.members(), group.followers());
         refuse(
                 disks.majorityHasSpace()
                         ? ""

@@ -1,0 +1,139 @@
+package io.walnut.node.raft;
+
+import io.walnut.node.metrics.AppendTrace;
+import io.walnut.node.raft.clock.ClusterClock;
+import io.walnut.node.raft.state.Applied;
+import io.walnut.node.raft.state.Submission;
+import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.raft.storage.WalRaftLog;
+import io.walnut.node.raft.transport.FollowerFields;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.InstantSource;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientAsynchronousProtocol;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.rpc.CallId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.impl.Applier;
+import org.apache.ratis.server.impl.LeaderSeam;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends commands to the Raft log. Only the leader accepts them. Thread-safe.
+ *
+ * <p>Futures complete in shared threads, successful ones in the thread that applies entries. Code that depends on them must not block.
+ */
+public final class GroupWrites {
+    private final RaftServer.Division division;
+    private final int maxEntryBytes;
+    private final RequestFailures failures;
+    private final @Nullable LogView logs;
+    private final ClusterClock clock;
+    private final ClientId clientId = ClientId.randomId();
+
+    GroupWrites(RaftServer.Division division, int maxEntryBytes, RequestFailures failures, @Nullable LogView logs) {
+        this.division = division;
+        this.maxEntryBytes = maxEntryBytes;
+        this.failures = failures;
+        this.logs = logs;
+        this.clock = new ClusterClock(new ClockSource(), InstantSource.system(), System::nanoTime);
+    }
+
+    /**
+     * Submits a command to the log. The future completes when the command has been applied on this member.
+     *
+     * @param command borrowed: its bytes must not change until the future completes
+     * @return fails with a {@link SubmitException}
+     * @throws IllegalArgumentException if the command is empty or larger than {@link RaftOptions#maxEntryBytes}
+     */
+    public CompletableFuture<Applied> submit(ByteBuffer command) {
+        return submit(command, false, null);
+    }
+
+    /** Like {@link #submit}, but wakes no thread to write the entry. The caller must call {@link #sync} soon. */
+    public CompletableFuture<Applied> stage(ByteBuffer command, @Nullable AppendTrace trace) {
+        return submit(command, true, trace);
+    }
+
+    /** Makes staged commands durable on this member, and applies those that a majority then has. Blocks. */
+    public void sync() {
+        if (division.getRaftLog() instanceof WalRaftLog log) {
+            log.sync();
+            LeaderSeam.synced(division);
+        }
+    }
+
+    /** Returns the clock for the commands that this member submits as the leader. */
+    public ClusterClock clock() {
+        return clock;
+    }
+
+    /** Whether this member leads, and the time of the logs is far ahead of the time of the cluster. */
+    boolean hasFutureTime() {
+        LogView view = logs;
+        return view != null
+                && clock.now()
+                        .filter(now -> view.pages().index().isAheadOf(now.millis()))
+                        .isPresent();
+    }
+
+    @SuppressWarnings("FutureReturnValueIgnored") // it is returned
+    private CompletableFuture<Applied> submit(ByteBuffer command, boolean staged, @Nullable AppendTrace trace) {
+        if (!command.hasRemaining() || command.remaining() > maxEntryBytes) {
+            throw new IllegalArgumentException(
+                    "command of " + command.remaining() + " bytes is not in 1.." + maxEntryBytes);
+        }
+        Submission submission = new Submission(command, staged, trace);
+        return Applier.appending(division, () -> send(submission))
+                .handle((reply, failure) -> outcome(submission, reply, failure))
+                .thenApply(reply -> new Applied(
+                        reply.getLogIndex(), reply.getMessage().getContent().asReadOnlyByteBuffer()));
+    }
+
+    private CompletableFuture<RaftClientReply> send(Message message) {
+        RaftClientRequest request = RaftClientRequest.newBuilder()
+                .setClientId(clientId)
+                .setServerId(division.getId())
+                .setGroupId(division.getGroup().getGroupId())
+                .setCallId(CallId.getAndIncrement())
+                .setMessage(message)
+                .setType(RaftClientRequest.writeRequestType())
+                .build();
+        try {
+            return ((RaftClientAsynchronousProtocol) division).submitClientRequestAsync(request);
+        } catch (IOException | RuntimeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private RaftClientReply outcome(
+            Submission submission, @Nullable RaftClientReply reply, @Nullable Throwable failure) {
+        Throwable cause =
+                failure != null ? failure : Objects.requireNonNull(reply).getException();
+        if (cause == null) {
+            return Objects.requireNonNull(reply);
+        }
+        if (cause instanceof CompletionException && cause.getCause() != null) {
+            cause = cause.getCause();
+        }
+        throw new CompletionException(failures.translate(cause, submission.appended()));
+    }
+
+    private final class ClockSource implements ClusterClock.Source {
+        @Override
+        public ClusterClock.@Nullable Survey survey() {
+            return FollowerFields.clocks(division);
+        }
+
+        @Override
+        public long stateTimeMs() {
+            return logs == null ? 0 : logs.pages().index().timeMs();
+        }
+    }
+}
