@@ -133,7 +133,7 @@ public final class Node implements AutoCloseable {
             NodeMetrics metrics = new NodeMetrics(opened(opened, NodeTracing.start(config)));
             AccessControl access = opened(opened, AccessControl.start(config, metrics, InstantSource.system()));
             RaftOptions raft =
-                    options(config, directory.raft()).withGuard(access).withWalObserver(metrics.walObserver());
+                    options(config, directory.raft()).withAccess(access).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));

@@ -118,7 +118,7 @@ final class GroupStart {
                 options.peers(),
                 options.seeds(),
                 directory,
-                options.guard(),
+                options.access(),
                 lostEntries,
                 new Membership.LocalHealth(
                         storage.maintenance()::damageFacts, storage.maintenance()::damagedPlaces, this::healthProblem),
@@ -130,7 +130,7 @@ final class GroupStart {
                 options.wal().segmentBytes(),
                 System::nanoTime);
         this.health = new MemberHealth(
-                nodeId, freeSpace, syncs, storage.maintenance(), members::votingProblem, options.guard());
+                nodeId, freeSpace, syncs, storage.maintenance(), members::votingProblem, options.access());
     }
 
     private Optional<String> healthProblem() {
@@ -164,7 +164,7 @@ final class GroupStart {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
         interceptors.add(new OtherClusters(options.nodeId(), groupId));
         interceptors.addAll(members.interceptors());
-        interceptors.add(AccessFilePoll.answers(options.guard()));
+        interceptors.add(AccessFilePoll.answers(options.access()));
         interceptors.add(new UnfinishedTransfers(storage.snapshots().getTmpDir().toPath()));
         SnapshotReceiver receiver = storage.snapshots().receiver();
         interceptors.add(PeerRequests.serve(SnapshotReceiver.REQUESTS, (_, request) -> receiver.answer(request)));
@@ -176,7 +176,7 @@ final class GroupStart {
                 options.bindHost().isEmpty()
                         ? new InetSocketAddress(port)
                         : new InetSocketAddress(options.bindHost(), port),
-                options.guard(),
+                options.access(),
                 interceptors,
                 members.roster(),
                 options.snapshots().sendRate());
@@ -241,7 +241,7 @@ final class GroupStart {
             snapshotTimer.check();
         });
         every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
-        every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.guard()));
+        every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.access()));
         every(SECOND, "measure the WAL", storage::measureWal);
         lessOftenWhenIdle(FreeSpaceMonitor.POLL_INTERVAL, watch, "check the free disk space", freeSpace::poll);
         lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "check the members and alarms", monitor::poll);

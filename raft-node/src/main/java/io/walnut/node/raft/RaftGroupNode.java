@@ -191,7 +191,7 @@ public final class RaftGroupNode implements AutoCloseable {
         Optional<String> stale =
                 info.getLeaderId() == null ? Optional.empty() : reads.stale().map(why -> "this node " + why);
         return Stream.concat(
-                        options.guard().whyNotReady().or(membership::problem).or(health::missingEntries).stream(),
+                        options.access().whyNotReady().or(membership::problem).or(health::missingEntries).stream(),
                         health.slowDisk().or(() -> stale).stream())
                 .toList();
     }

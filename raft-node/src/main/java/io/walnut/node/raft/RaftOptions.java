@@ -33,7 +33,7 @@ import java.util.function.Consumer;
  * @param walObserver receives the events of the WAL
  * @param peerCalls interceptors for the requests of other members, outermost first
  * @param listenPort the port that this member listens on; 0 means the port in its entry of {@code peers}
- * @param guard decides who counts as a member
+ * @param access decides who counts as a member
  */
 public record RaftOptions(
         String nodeId,
@@ -50,7 +50,7 @@ public record RaftOptions(
         WalObserver walObserver,
         List<PeerCall.Interceptor> peerCalls,
         int listenPort,
-        AccessControl guard,
+        AccessControl access,
         Seeds seeds) {
 
     private static final int KIB = 1024;
@@ -203,8 +203,8 @@ public record RaftOptions(
         return with(draft -> draft.listenPort = port);
     }
 
-    public RaftOptions withGuard(AccessControl newGuard) {
-        return with(draft -> draft.guard = newGuard);
+    public RaftOptions withAccess(AccessControl newAccess) {
+        return with(draft -> draft.access = newAccess);
     }
 
     public RaftOptions withSeeds(Seeds newSeeds) {
@@ -229,7 +229,7 @@ public record RaftOptions(
                 draft.walObserver,
                 draft.peerCalls,
                 draft.listenPort,
-                draft.guard,
+                draft.access,
                 draft.seeds);
     }
 
@@ -245,7 +245,7 @@ public record RaftOptions(
         private WalObserver walObserver;
         private List<PeerCall.Interceptor> peerCalls;
         private int listenPort;
-        private AccessControl guard;
+        private AccessControl access;
         private Seeds seeds;
 
         Draft(RaftOptions from) {
@@ -259,7 +259,7 @@ public record RaftOptions(
             walObserver = from.walObserver;
             peerCalls = from.peerCalls;
             listenPort = from.listenPort;
-            guard = from.guard;
+            access = from.access;
             seeds = from.seeds;
         }
     }

@@ -114,7 +114,7 @@ class DeposedLeaderTest {
         assertIsNotOlder(second, read, acknowledged);
     }
 
-    /** It asks the leader, and a leader that is not ready has nothing to tell. */
+    /** A follower asks the leader for the read index, and a leader that is not ready does not know it yet. */
     @Test
     void aLeaderThatIsNotReadyConfirmsNoRead() throws Exception {
         awaitQuiet(append(leader, "before"));

@@ -8,7 +8,8 @@
  * </pre>
  *
  * <p>The rest of the node reads the results from {@link io.walnut.node.raft.health.MemberHealth} and
- * {@link io.walnut.node.raft.health.RaftStatus}. No other package below {@code io.walnut.node.raft} may depend on this one.
+ * {@link io.walnut.node.raft.health.RaftStatus}. This package depends on the transport, the membership and the repair, so those
+ * cannot use it.
  */
 @NullMarked
 package io.walnut.node.raft.health;
