@@ -45,7 +45,6 @@
     <asciitable.version>1.12.1</asciitable.version>
     <assertj.version>3.27.7</assertj.version>
     <byteman.version>4.0.27</byteman.version>
-    <commons-text.version>1.15.0</commons-text.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
     <errorprone.version>2.50.0</errorprone.version>
     <grpc.version>1.85.1</grpc.version>
@@ -195,7 +194,7 @@
         <scope>import</scope>
       </dependency>
       <dependency>
-        <!-- Testcontainers wants an older one than commons-text. -->
+        <!-- Testcontainers would bring an older version. -->
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-lang3</artifactId>
         <version>3.20.0</version>
@@ -324,11 +323,6 @@
         <groupId>com.github.freva</groupId>
         <artifactId>ascii-table</artifactId>
         <version>${asciitable.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>org.apache.commons</groupId>
-        <artifactId>commons-text</artifactId>
-        <version>${commons-text.version}</version>
       </dependency>
       <dependency>
         <groupId>com.marcnuri.helm-java</groupId>

@@ -18,9 +18,11 @@
       <groupId>io.walnut</groupId>
       <artifactId>walnut-raft-node</artifactId>
     </dependency>
+    <!-- The optional dependencies are for the command 'chaos'. Users of the simulation kit do not get them. -->
     <dependency>
       <groupId>io.walnut</groupId>
       <artifactId>walnut-cli</artifactId>
+      <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>com.google.guava</groupId>
@@ -46,6 +48,7 @@
     <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
+      <optional>true</optional>
     </dependency>
     <!-- Of the simulation kit: who uses it has JUnit, and the program does not need it. -->
     <dependency>

@@ -106,14 +106,24 @@ class PackagedNodeTest {
         assertThat(isReady(config, "")).isFalse();
     }
 
-    /** The README of the archive puts all of lib on the class path, with the node's jar and its logback.xml. */
+    /** The README of the archive puts all of lib on the class path, with the jars of the node and the logback.xml of the command line. */
     @Test
     void theClientRunsOnAnOlderJavaBesideTheJarsOfTheNode() throws Exception {
         Path java = olderJava();
+        Path program = Files.writeString(root.resolve("CreateLog.java"), """
+                class CreateLog {
+                    public static void main(String[] args) {
+                        try (var walnut = io.walnut.client.Walnut.connect(args[0])) {
+                            System.out.println(walnut.createLog("orders").name());
+                        }
+                    }
+                }
+                """);
         NodeConfig config = configure("{config: {version: 2}, cluster: {id: one}, tls: {allow-plaintext: true}}");
 
         try (var _ = start(config, "")) {
-            Shell.Ended ended = client(java, config.ports().client(), "log", "create", "orders");
+            Shell.Ended ended =
+                    java(java, program.toString(), "127.0.0.1:" + config.ports().client());
 
             assertThat(ended.orThrow()).contains("orders").doesNotContain("logback");
             assertThat(ended.err()).contains("INFO ").doesNotContain("DEBUG", "Error");
@@ -126,7 +136,13 @@ class PackagedNodeTest {
 
         try (var _ = start(config, "")) {
             Path java = Path.of(System.getProperty("java.home"));
-            assertThat(client(java, config.ports().client(), "cluster", "status", "--output=jsonl")
+            assertThat(java(
+                                    java,
+                                    WalnutCli.class.getName(),
+                                    "--endpoints=127.0.0.1:" + config.ports().client(),
+                                    "cluster",
+                                    "status",
+                                    "--output=jsonl")
                             .orThrow())
                     .hasLineCount(1)
                     .contains("\"node\":\"n1\"", "\"error\":null");
@@ -138,23 +154,22 @@ class PackagedNodeTest {
         try (Stream<Path> homes = Files.isDirectory(installed) ? Files.list(installed) : Stream.empty()) {
             for (Path home : homes.sorted().toList()) {
                 Path release = home.resolve("release");
-                if (Files.exists(release)
+                if (Files.exists(home.resolve("bin/javac"))
+                        && Files.exists(release)
                         && Files.readString(release).matches("(?s).*JAVA_VERSION=\"(1[7-9]|2[0-4]).*")) {
                     return home;
                 }
             }
         }
-        return Prerequisites.missing("this test needs a Java from 17 to 24 under " + installed);
+        return Prerequisites.missing("this test needs a JDK from 17 to 24 under " + installed);
     }
 
-    private static Shell.Ended client(Path javaHome, int port, String... arguments) throws Exception {
+    private static Shell.Ended java(Path javaHome, String... arguments) throws Exception {
         List<String> command = new ArrayList<>(List.of(
                 javaHome.resolve("bin/java").toString(),
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
-                System.getProperty("java.class.path"),
-                WalnutCli.class.getName(),
-                "--endpoints=127.0.0.1:" + port));
+                System.getProperty("java.class.path")));
         command.addAll(List.of(arguments));
         return Shell.run(Map.of("WALNUT_LOG_LEVEL", "INFO"), "", command);
     }

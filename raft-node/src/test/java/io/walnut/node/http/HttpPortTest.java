@@ -72,6 +72,20 @@ class HttpPortTest {
     }
 
     @Test
+    void aScraperThatPrefersProtobufGetsText() throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port.port() + "/metrics"))
+                .header(
+                        "Accept",
+                        "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited,text/plain;q=0.5")
+                .build();
+
+        HttpResponse<String> response = client.send(request, HttpResponse.BodyHandlers.ofString());
+
+        assertThat(response.headers().firstValue("Content-Type").orElseThrow()).startsWith("text/plain");
+        assertThat(response.body()).contains("walnut_build_info");
+    }
+
+    @Test
     void otherPathsAreNotFound() throws Exception {
         assertThat(get("/nothing").statusCode()).isEqualTo(404);
     }

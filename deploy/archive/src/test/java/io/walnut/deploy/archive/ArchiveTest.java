@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ArchiveTest {
     private static final Path CHECKOUT = Path.of("../..");
@@ -46,12 +47,29 @@ class ArchiveTest {
         assertThat(filesIn(home.resolve("lib")))
                 .filteredOn(name -> name.startsWith("walnut"))
                 .containsExactlyInAnyOrder(
+                        "walnut-cli-" + VERSION + ".jar",
                         "walnut-client-" + VERSION + ".jar",
                         "walnut-raft-node-" + VERSION + ".jar",
                         "walnut-wal-engine-" + VERSION + ".jar");
         assertThat(Files.readAllLines(home.resolve("deploy/helm/walnut/Chart.yaml")))
                 .contains("version: " + VERSION, "appVersion: " + VERSION);
         assertThat(home.resolve("sbom.cdx.json")).content().contains("io.walnut/walnut-raft-node@" + VERSION);
+    }
+
+    @Test
+    void unusedLibrariesAreLeftOut() throws Exception {
+        assertThat(filesIn(home.resolve("lib")))
+                .noneMatch(
+                        name -> name.matches(
+                                "(commons-|proto-google-common-protos|opentelemetry-sdk-(logs|metrics)|prometheus-metrics-exposition-formats).*"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"walnut-client", "walnut-raft-node", "walnut-wal-engine"})
+    void noLibraryHasCommandsBenchmarksOrALoggingConfiguration(String artifact) throws Exception {
+        assertThat(entries(home.resolve("lib/" + artifact + "-" + VERSION + ".jar")))
+                .isNotEmpty()
+                .noneMatch(name -> name.contains("/cli/") || name.contains("/bench/") || name.contains("logback"));
     }
 
     @Test
@@ -139,8 +157,8 @@ class ArchiveTest {
                     "--walnut.deadline=3m");
 
             String records = run(
-                    jdk17,
-                    java17,
+                    JAVA_25,
+                    JAVA_25.resolve("bin/java"),
                     "-cp",
                     home + "/lib/*",
                     "io.walnut.cli.WalnutCli",
@@ -148,6 +166,18 @@ class ArchiveTest {
                     "read",
                     "greetings");
             assertThat(records).isEqualTo("Hello from Java 17\n");
+
+            Path program = Files.writeString(directory.resolve("CountRecords.java"), """
+                    class CountRecords {
+                        public static void main(String[] args) {
+                            try (var walnut = io.walnut.client.Walnut.connect(args[0])) {
+                                System.out.print(walnut.describe("greetings").endOffset());
+                            }
+                        }
+                    }
+                    """);
+            assertThat(run(jdk17, java17, "-cp", home + "/lib/*", program, endpoint))
+                    .isEqualTo("1");
         } finally {
             node.destroyForcibly().waitFor();
         }

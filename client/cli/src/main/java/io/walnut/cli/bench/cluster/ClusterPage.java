@@ -1,6 +1,6 @@
 package io.walnut.cli.bench.cluster;
 
-import static org.apache.commons.text.StringEscapeUtils.escapeHtml4;
+import static com.google.common.html.HtmlEscapers.htmlEscaper;
 
 import io.walnut.cli.bench.report.Plot;
 import java.io.IOException;
@@ -33,8 +33,8 @@ final class ClusterPage {
     static String render(List<String> conditions, List<String> notes, List<Figure> figures, List<Plot.Series> latencies)
             throws IOException {
         StringBuilder page = new StringBuilder(HEAD);
-        conditions.forEach(line -> page.append("<p>" + escapeHtml4(line) + "</p>\n"));
-        notes.forEach(line -> page.append("<p class=note>Note: " + escapeHtml4(line) + "</p>\n"));
+        conditions.forEach(line -> page.append("<p>" + htmlEscaper().escape(line) + "</p>\n"));
+        notes.forEach(line -> page.append("<p class=note>Note: " + htmlEscaper().escape(line) + "</p>\n"));
         page.append("<table>\n<tr><th>Row<th>Workload<th class=median>Median<th><th>Spread<th>The three windows\n");
         figures.forEach(figure -> page.append(line(figure)));
         page.append("</table>\n");
@@ -44,7 +44,7 @@ final class ClusterPage {
         for (Plot.Series series : latencies) {
             page.append("<img alt=\"%s: latency by percentile and over time\" src=\"data:image/png;base64,%s\">\n"
                     .formatted(
-                            escapeHtml4(series.workload()),
+                            htmlEscaper().escape(series.workload()),
                             Base64.getEncoder().encodeToString(Plot.png(List.of(series)))));
         }
         return page.append("</html>\n").toString();
@@ -60,7 +60,7 @@ final class ClusterPage {
         return "<tr><td>%s<td>%s<td class=median>%s<td>%s<td>%s<td>%s\n"
                 .formatted(
                         figure.row().id(),
-                        escapeHtml4(figure.workload()),
+                        htmlEscaper().escape(figure.workload()),
                         Figure.text(figure.median()),
                         figure.unit(),
                         figure.spread(),
