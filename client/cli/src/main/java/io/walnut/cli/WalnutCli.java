@@ -34,12 +34,15 @@ import io.walnut.cli.wal.WalCommand;
 import io.walnut.text.Printable;
 import java.io.PrintWriter;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.ServiceLoader;
+import java.util.function.Supplier;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 
-/** The program {@code walnut}. {@link #commandLine(Terminal, Object...)} lists its commands. */
+/** The program {@code walnut}. The table at the end lists its commands. */
 public final class WalnutCli {
     /** The level of our own loggers. In logback.xml, the system property takes precedence over the environment variable. */
     private static final String LOG_LEVEL = "WALNUT_LOG_LEVEL";
@@ -62,10 +65,7 @@ public final class WalnutCli {
             System.setProperty(LOG_LEVEL, "WARN");
         }
         ServerCommand.ofPlain(args).ifPresent(server -> System.exit(serve(server)));
-        // Inspecting all other commands would delay the start of a node by a third of a second.
-        CommandLine walnut = args.length > 0 && args[0].equals("server")
-                ? RootCommand.with(Terminal.system(), new ServerCommand())
-                : commandLine();
+        CommandLine walnut = commandLineFor(Terminal.system(), args);
         OutputWatch.install(walnut);
         System.exit(walnut.execute(args));
     }
@@ -106,37 +106,52 @@ public final class WalnutCli {
      * @param more further objects annotated with picocli's {@code @Command}
      */
     public static CommandLine commandLine(Terminal terminal, Object... more) {
-        List<Object> commands = new ArrayList<>(List.of(
-                LogCommand.withSubcommands(terminal),
-                new AppendCommand(terminal),
-                new ReadCommand(terminal),
-                new TailCommand(terminal),
-                new FindCommand(terminal),
-                new TrimCommand(terminal),
-                CursorCommand.withSubcommands(terminal),
-                ClusterCommand.withSubcommands(terminal),
-                ExplainCommand.withSubcommands(terminal),
-                ContextCommand.withSubcommands(terminal),
-                BenchCommand.withSubcommands(terminal),
-                new ServerCommand(),
-                new PromoteCommand(),
-                new BackupCommand(terminal),
-                new RestoreCommand(),
-                new UpgradeCommand(),
-                AlarmCommand.withSubcommands(terminal),
-                LogLevelCommand.withSubcommands(terminal),
-                ConfigCommand.withSubcommands(terminal),
-                SelftestCommand.withSubcommands(terminal),
-                new BundleCommand(terminal),
-                new WalCommand(),
-                new CertsCommand(),
-                new UpCommand(),
-                new DownCommand(),
-                new DemoCommand(),
-                new AotCacheCommand()));
+        List<Object> commands = new ArrayList<>();
+        commands(terminal).values().forEach(command -> commands.add(command.get()));
         ServiceLoader.load(PluginCommand.class).forEach(commands::add);
         commands.addAll(List.of(more));
         commands.add(new AutoComplete.GenerateCompletion());
         return RootCommand.with(terminal, commands.toArray());
+    }
+
+    /**
+     * Returns a command line that can run these arguments. If they begin with a command, it has only that one, because picocli needs
+     * a third of a second to inspect all the others.
+     */
+    public static CommandLine commandLineFor(Terminal terminal, String... args) {
+        Supplier<Object> named = args.length == 0 ? null : commands(terminal).get(args[0]);
+        return named == null ? commandLine(terminal) : RootCommand.with(terminal, named.get());
+    }
+
+    private static Map<String, Supplier<Object>> commands(Terminal terminal) {
+        Map<String, Supplier<Object>> commands = new LinkedHashMap<>();
+        commands.put("log", () -> LogCommand.withSubcommands(terminal));
+        commands.put("append", () -> new AppendCommand(terminal));
+        commands.put("read", () -> new ReadCommand(terminal));
+        commands.put("tail", () -> new TailCommand(terminal));
+        commands.put("find", () -> new FindCommand(terminal));
+        commands.put("trim", () -> new TrimCommand(terminal));
+        commands.put("cursor", () -> CursorCommand.withSubcommands(terminal));
+        commands.put("cluster", () -> ClusterCommand.withSubcommands(terminal));
+        commands.put("explain", () -> ExplainCommand.withSubcommands(terminal));
+        commands.put("context", () -> ContextCommand.withSubcommands(terminal));
+        commands.put("bench", () -> BenchCommand.withSubcommands(terminal));
+        commands.put("server", ServerCommand::new);
+        commands.put("promote", PromoteCommand::new);
+        commands.put("backup", () -> new BackupCommand(terminal));
+        commands.put("restore", RestoreCommand::new);
+        commands.put("upgrade", UpgradeCommand::new);
+        commands.put("alarm", () -> AlarmCommand.withSubcommands(terminal));
+        commands.put("log-level", () -> LogLevelCommand.withSubcommands(terminal));
+        commands.put("config", () -> ConfigCommand.withSubcommands(terminal));
+        commands.put("selftest", () -> SelftestCommand.withSubcommands(terminal));
+        commands.put("support-bundle", () -> new BundleCommand(terminal));
+        commands.put("wal", WalCommand::new);
+        commands.put("certs", CertsCommand::new);
+        commands.put("up", UpCommand::new);
+        commands.put("down", DownCommand::new);
+        commands.put("demo", DemoCommand::new);
+        commands.put("aot-cache", AotCacheCommand::new);
+        return commands;
     }
 }

@@ -2,6 +2,7 @@ package io.walnut.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.cli.output.Terminal;
 import io.walnut.node.Main;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -34,15 +35,24 @@ class CommandTreeTest {
         assertThat(WalnutCli.command("-v")).isEmpty();
     }
 
+    @Test
+    void aCommandLineForOneCommandHasNoOther() {
+        assertThat(Main.commandLine().getSubcommands().keySet())
+                .filteredOn(name -> !name.equals("generate-completion"))
+                .allSatisfy(name -> assertThat(WalnutCli.commandLineFor(Terminal.system(), name)
+                                .getSubcommands())
+                        .containsOnlyKeys(name));
+    }
+
     @TestFactory
-    Stream<DynamicTest> everyVerbKnowsHelpAndVersion() {
-        List<List<String>> verbs = new ArrayList<>();
-        verbs(Main.commandLine(), List.of(), verbs);
-        assertThat(verbs).contains(List.of("demo"), List.of("wal", "verify"), List.of("log", "create"));
-        return verbs.stream()
-                .map(verb -> DynamicTest.dynamicTest(String.join(" ", verb), () -> {
-                    assertThat(run(verb, "--help")).contains("Usage: walnut " + String.join(" ", verb));
-                    assertThat(run(verb, "--version"))
+    Stream<DynamicTest> everyCommandKnowsHelpAndVersion() {
+        List<List<String>> paths = new ArrayList<>();
+        collect(Main.commandLine(), List.of(), paths);
+        assertThat(paths).contains(List.of("demo"), List.of("wal", "verify"), List.of("log", "create"));
+        return paths.stream()
+                .map(path -> DynamicTest.dynamicTest(String.join(" ", path), () -> {
+                    assertThat(run(path, "--help")).contains("Usage: walnut " + String.join(" ", path));
+                    assertThat(run(path, "--version"))
                             .isEqualTo(run(List.of(), "--version"))
                             .isNotBlank();
                 }));
@@ -64,15 +74,15 @@ class CommandTreeTest {
     }
 
     @TestFactory
-    Stream<DynamicTest> theHelpOfEveryVerbHasExamplesThatParse() {
-        List<List<String>> verbs = new ArrayList<>(List.of(List.of()));
-        verbs(Main.commandLine(), List.of(), verbs);
+    Stream<DynamicTest> theHelpOfEveryCommandHasExamplesThatParse() {
+        List<List<String>> paths = new ArrayList<>(List.of(List.of()));
+        collect(Main.commandLine(), List.of(), paths);
         Pattern call = Pattern.compile("walnut ([^|&>\\n]+)");
         CommandLine walnut = Main.commandLine();
-        return verbs.stream()
-                .map(verb -> DynamicTest.dynamicTest("walnut " + String.join(" ", verb), () -> {
+        return paths.stream()
+                .map(path -> DynamicTest.dynamicTest("walnut " + String.join(" ", path), () -> {
                     CommandLine command = walnut;
-                    for (String name : verb) {
+                    for (String name : path) {
                         command =
                                 Objects.requireNonNull(command.getSubcommands().get(name));
                     }
@@ -82,7 +92,7 @@ class CommandTreeTest {
                                     .results())
                             .isNotEmpty()
                             .allSatisfy(example -> {
-                                assertThat(example.group(1)).startsWith(String.join(" ", verb));
+                                assertThat(example.group(1)).startsWith(String.join(" ", path));
                                 assertThat(walnut.parseArgs(
                                                         example.group(1).strip().split(" +"))
                                                 .asCommandLineList()
@@ -93,21 +103,21 @@ class CommandTreeTest {
                 }));
     }
 
-    private static void verbs(CommandLine command, List<String> path, List<List<String>> found) {
-        command.getSubcommands().forEach((name, verb) -> {
+    private static void collect(CommandLine command, List<String> path, List<List<String>> found) {
+        command.getSubcommands().forEach((name, subcommand) -> {
             List<String> longer = Stream.concat(path.stream(), Stream.of(name)).toList();
-            if (name.equals(verb.getCommandName())) {
+            if (name.equals(subcommand.getCommandName())) {
                 found.add(longer);
-                verbs(verb, longer, found);
+                collect(subcommand, longer, found);
             }
         });
     }
 
-    private static String run(List<String> verb, String option) {
+    private static String run(List<String> path, String option) {
         StringWriter out = new StringWriter();
-        CommandLine command = Main.commandLine();
+        CommandLine command = WalnutCli.commandLineFor(Terminal.system(), path.toArray(String[]::new));
         command.setOut(new PrintWriter(out, true));
-        List<String> arguments = new ArrayList<>(verb);
+        List<String> arguments = new ArrayList<>(path);
         arguments.add(option);
         assertThat(command.execute(arguments.toArray(String[]::new))).isZero();
         return out.toString();

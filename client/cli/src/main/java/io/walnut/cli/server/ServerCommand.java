@@ -45,7 +45,6 @@ public final class ServerCommand implements Callable<Integer> {
     static final int EXIT_CONFIG = 2;
     static final int EXIT_START = 3;
     static final int EXIT_FAILED = 4;
-    private static final long SMALL_HEAP_BYTES = 128 << 20;
 
     /** Neither an option nor the name of a file with arguments, and without quotes or escapes. */
     private static final Pattern PLAIN_VALUE = Pattern.compile("[\\w./][\\w./:,=-]*");
@@ -72,7 +71,7 @@ public final class ServerCommand implements Callable<Integer> {
     CommandSpec spec;
 
     /**
-     * Reads a command line that has nothing but {@code --config FILE} and {@code --set KEY=VALUE} after the verb. Loading picocli is a
+     * Reads a command line that has nothing but {@code --config FILE} and {@code --set KEY=VALUE} after the command. Loading picocli is a
      * fifth of a start, because the AOT cache cannot hold classes as old as its own. Returns nothing for any other command line.
      */
     public static Optional<ServerCommand> ofPlain(String... args) {
@@ -138,19 +137,8 @@ public final class ServerCommand implements Callable<Integer> {
     private static void run(NodeConfig config) throws StartException, InterruptedException {
         Node node = Node.start(config, ServerCommand::fail);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().name("stop").unstarted(() -> stop(node)));
-        collectStartGarbage();
         // Waits for ever. The shutdown hook ends the process.
         new CountDownLatch(1).await();
-    }
-
-    /**
-     * Moves what the start has created to the old generation. Otherwise the first collections under load copy it, and stop appends for
-     * up to 100 ms each. With a large state, earlier collections have done that, and another one would take long.
-     */
-    private static void collectStartGarbage() {
-        if (Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory() < SMALL_HEAP_BYTES) {
-            System.gc();
-        }
     }
 
     private static void stop(Node node) {
