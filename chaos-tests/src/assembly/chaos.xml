@@ -1,6 +1,6 @@
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
           xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 https://maven.apache.org/xsd/assembly-2.2.0.xsd">
-  <!-- walnut-chaos-<version>/: the program with the verb 'chaos', which no node needs. -->
+  <!-- walnut-chaos-<version>/: the program with the command 'chaos', which no node needs. -->
   <id>chaos</id>
   <formats>
     <format>dir</format>

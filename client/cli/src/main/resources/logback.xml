@@ -7,14 +7,14 @@
     <resource>java/lang/IO.class</resource>
   </define>
   <include resource="io/walnut/cli/logging/appenders-java25-${isJava25}.xml"/>
-  <!-- One line per state change. Ratis and netty tell far more than an operator wants; WALNUT_RAFT_LOG_LEVEL brings it back. -->
+  <!-- One line per state change. Ratis and Netty log far more than operators need; WALNUT_RAFT_LOG_LEVEL shows more of Ratis. -->
   <logger name="io.walnut" level="${WALNUT_LOG_LEVEL:-INFO}"/>
   <!-- A change of level is logged even if the new level would hide it. -->
   <logger name="io.walnut.cli.logging.LogLevels" level="INFO"/>
-  <!-- In a service its connections and leaders are worth a line; on a terminal they would stand between the answers. -->
+  <!-- The client's lines about connections and leaders would mix with the output of commands. -->
   <logger name="io.walnut.client" level="${WALNUT_LOG_LEVEL:-WARN}"/>
   <logger name="org.apache.ratis" level="${WALNUT_RAFT_LOG_LEVEL:-ERROR}"/>
-  <!-- A start that fails is told in one line by whoever started the node, not by a trace before it. -->
+  <!-- The command reports a failed start in one line, so this stack trace is not needed. -->
   <logger name="org.apache.ratis.util.LifeCycle" level="${WALNUT_RAFT_LOG_LEVEL:-OFF}"/>
   <!-- It reports clients that hang up, with a stack trace for each. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>

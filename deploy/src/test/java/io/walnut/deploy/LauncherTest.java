@@ -143,7 +143,7 @@ class LauncherTest {
 
     @ParameterizedTest
     @CsvSource({">&-, standard output", "2>&-, standard error"})
-    void closedOutputEndsEveryVerbButTheServer(String redirection, String name) throws Exception {
+    void closedOutputEndsEveryCommandButTheServer(String redirection, String name) throws Exception {
         Path java = home("java25", "openjdk version \"25.0.1\" 2025-10-21 LTS");
 
         Ended ended = run(paths(java, java), launcher + " log ls " + redirection);

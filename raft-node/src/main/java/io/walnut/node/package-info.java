@@ -1,4 +1,4 @@
-/** Assembles the Walnut server from its parts, and contains the main program. */
+/** Assembles a node from its parts, as a server or inside a service. */
 @NullMarked
 package io.walnut.node;
 

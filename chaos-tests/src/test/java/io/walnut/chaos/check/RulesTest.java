@@ -72,9 +72,9 @@ class RulesTest {
             Call call = call(words, history.size());
             NavigableMap<Long, Run> log = logs.computeIfAbsent(call.log(), _ -> new TreeMap<>());
             starts.merge(call.log(), number(words, "start", 0), Math::max);
-            String verb = text.replaceFirst(" .*", "");
+            String action = text.replaceFirst(" .*", "");
             history.add(
-                    switch (verb) {
+                    switch (action) {
                         case "append" -> {
                             long id = Ids.of(history.size(), 0);
                             long offset = number(words, "at", -1);
@@ -99,7 +99,7 @@ class RulesTest {
                                     0,
                                     sees.length());
                         }
-                        default -> Operation.command(call, Action.valueOf(verb.toUpperCase(Locale.ROOT)));
+                        default -> Operation.command(call, Action.valueOf(action.toUpperCase(Locale.ROOT)));
                     });
         }
         logs.keySet().removeAll(read);

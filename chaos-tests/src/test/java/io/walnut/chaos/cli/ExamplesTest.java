@@ -10,12 +10,12 @@ import picocli.CommandLine;
 /** {@code CommandTreeTest} checks the examples of all other commands, but cannot see these. */
 class ExamplesTest {
     @Test
-    void theHelpOfEveryVerbHasExamplesThatParse() {
+    void theHelpOfEveryCommandHasExamplesThatParse() {
         CommandLine chaos = new CommandLine(new ChaosCommand());
         CommandLine walnut = RootCommand.with(Terminal.system(), chaos);
         assertThat(chaos.getSubcommands().values())
                 .isNotEmpty()
-                .allSatisfy(verb -> assertThat(verb.getUsageMessage()
+                .allSatisfy(command -> assertThat(command.getUsageMessage()
                                 .lines()
                                 .dropWhile(line -> !line.equals("Examples:"))
                                 .skip(1))
@@ -23,6 +23,6 @@ class ExamplesTest {
                         .allSatisfy(example -> assertThat(walnut.parseArgs(
                                                 example.replace("  walnut ", "").split(" +"))
                                         .asCommandLineList())
-                                .endsWith(verb)));
+                                .endsWith(command)));
     }
 }

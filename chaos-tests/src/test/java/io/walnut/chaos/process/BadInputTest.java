@@ -98,18 +98,18 @@ class BadInputTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"read", "tail", "append", "log describe", "log seal", "trim", "log rm"})
-    void anUnknownLog(String verb) throws Exception {
-        var arguments = new ArrayList<>(List.of(verb.split(" ")));
+    void anUnknownLog(String command) throws Exception {
+        var arguments = new ArrayList<>(List.of(command.split(" ")));
         arguments.add("nowhere");
-        if (verb.equals("trim")) {
+        if (command.equals("trim")) {
             arguments.add("1");
         }
         Program.Ended ended =
                 walnut(arguments.toArray(String[]::new)).expect(3).says("walnut: ", "no log", "'nowhere'");
-        if (verb.equals("append")) {
+        if (command.equals("append")) {
             ended.says("create it");
         }
-        assertThat(named("nowhere")).as("made by a verb that found no log").isEmpty();
+        assertThat(named("nowhere")).as("made by a command that found no log").isEmpty();
     }
 
     static Stream<List<String>> badNames() {
@@ -121,14 +121,14 @@ class BadInputTest {
                 List.of(huge, NAME_BYTES + " characters", "255"));
     }
 
-    /** Empty, leading out of its place, far too long: for each verb that takes a name. */
+    /** Empty, leading out of its place, far too long: for each command that takes a name. */
     @ParameterizedTest
     @MethodSource("badNames")
     void aNameThatNoLogMayHave(List<String> name) throws Exception {
-        List<List<String>> verbs =
+        List<List<String>> commands =
                 List.of(List.of("log", "create"), List.of("append"), List.of("read"), List.of("log", "rm"));
-        for (List<String> verb : verbs) {
-            var arguments = new ArrayList<>(verb);
+        for (List<String> command : commands) {
+            var arguments = new ArrayList<>(command);
             arguments.add(name.get(0));
             Program.Ended ended =
                     walnut(arguments.toArray(String[]::new)).expect(2).says("walnut: ", name.get(1), name.get(2));

@@ -26,7 +26,7 @@ final class InlineProgram {
                 (endpoints, deadline) -> Walnut.builder().endpoints(endpoints).deadline(deadline),
                 null,
                 false);
-        int code = WalnutCli.commandLine(terminal)
+        int code = WalnutCli.commandLineFor(terminal, arguments.toArray(String[]::new))
                 .setErr(new PrintWriter(err, true, UTF_8))
                 .execute(arguments.toArray(String[]::new));
         return new Program.Ended(

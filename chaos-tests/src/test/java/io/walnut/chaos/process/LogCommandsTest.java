@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The verbs that manage a log, as an operator types them. */
+/** The commands that manage a log, as an operator types them. */
 @Tag("process")
 @ExtendWith(QuickStart.class)
 class LogCommandsTest {

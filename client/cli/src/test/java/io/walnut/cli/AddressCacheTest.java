@@ -33,10 +33,10 @@ class AddressCacheTest {
         assertThat(run(Outage.class, "outage")).contains("first 127.0.0.7, unknown 127.0.0.7, then 127.0.0.8");
     }
 
-    private String run(Class<? extends PluginCommand> verb, String name) throws Exception {
+    private String run(Class<? extends PluginCommand> plugin, String name) throws Exception {
         Path services = directory.resolve("META-INF/services");
         Files.createDirectories(services);
-        Files.writeString(services.resolve(PluginCommand.class.getName()), verb.getName());
+        Files.writeString(services.resolve(PluginCommand.class.getName()), plugin.getName());
         Path hosts = Files.writeString(directory.resolve("hosts"), "127.0.0.1 localhost\n");
 
         Process process = new ProcessBuilder(

@@ -67,7 +67,7 @@ class OperatorCommandsTest {
                 },
                 file(),
                 screen);
-        int code = WalnutCli.commandLine(terminal)
+        int code = WalnutCli.commandLineFor(terminal, line.split(" "))
                 .setErr(new PrintWriter(text, true, UTF_8))
                 .execute(line.split(" "));
         assertThat(code).as("%s", text.toString(UTF_8)).isEqualTo(exitCode);

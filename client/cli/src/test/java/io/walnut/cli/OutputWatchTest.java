@@ -19,7 +19,7 @@ class OutputWatchTest {
     private static final long SECONDS = 60;
 
     @Test
-    void verbThatWaitsEndsWhenTheReaderOfItsOutputHasGone() throws Exception {
+    void commandThatWaitsEndsWhenTheReaderOfItsOutputHasGone() throws Exception {
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "--enable-native-access=ALL-UNNAMED",

@@ -73,7 +73,7 @@ class WalnutCliTest {
                     asked = endpoints;
                     return (simulated ? cluster.simulatedClient() : cluster.client()).deadline(deadline);
                 });
-        CommandLine command = WalnutCli.commandLine(terminal);
+        CommandLine command = WalnutCli.commandLineFor(terminal, arguments);
         command.setErr(new PrintWriter(errors, true, UTF_8));
         command.setOut(new PrintWriter(out, true, UTF_8));
         int code = command.execute(arguments);
@@ -153,7 +153,7 @@ class WalnutCliTest {
     }
 
     @Test
-    void optionsMayStandBeforeTheVerbAndThoseBehindItCountMore() {
+    void optionsAfterTheCommandOverrideThoseBeforeIt() {
         walnut("log", "create", "log");
         assertThat(walnut("--output", "json", "log", "describe", "log").out()).startsWith("{");
         assertThat(walnut("--output", "json", "log", "describe", "log", "--output", "table")
@@ -183,8 +183,8 @@ class WalnutCliTest {
         cluster.kill("n3:7420");
         cluster.cutOff("n2:7420");
         simulated = true;
-        for (String verb : List.of("read", "tail")) {
-            Run run = walnut(verb, "log", "--node", "n2:7420", "--deadline", "2s");
+        for (String command : List.of("read", "tail")) {
+            Run run = walnut(command, "log", "--node", "n2:7420", "--deadline", "2s");
             assertThat(run.err()).isEmpty();
             assertThat(run.out()).isEqualTo("1\n2\n3\n");
             assertThat(asked).isEqualTo("n2:7420");
@@ -469,7 +469,7 @@ class WalnutCliTest {
 
     @ParameterizedTest
     @CsvSource({"No space left on device, 1", "Broken pipe, 141"})
-    void theOutputOfVerbsThatPrintByAWriterIsCheckedToo(String reason, int code) {
+    void theOutputOfCommandsThatPrintByAWriterIsCheckedToo(String reason, int code) {
         OutputStream broken = new OutputStream() {
             @Override
             public void write(int b) throws IOException {
@@ -484,7 +484,7 @@ class WalnutCliTest {
                 errors,
                 false,
                 (endpoints, deadline) -> cluster.client());
-        CommandLine command = WalnutCli.commandLine(terminal, new PrintingVerb());
+        CommandLine command = WalnutCli.commandLine(terminal, new PrintingCommand());
         command.setErr(new PrintWriter(errors, true, UTF_8));
 
         assertThat(command.execute("printing")).isEqualTo(code);
@@ -495,9 +495,9 @@ class WalnutCliTest {
         }
     }
 
-    /** A verb of another module that prints by picocli's writer. */
+    /** A command of another module that prints by picocli's writer. */
     @CommandLine.Command(name = "printing")
-    static final class PrintingVerb implements java.util.concurrent.Callable<Integer> {
+    static final class PrintingCommand implements java.util.concurrent.Callable<Integer> {
         @CommandLine.Spec
         CommandLine.Model.CommandSpec spec = CommandLine.Model.CommandSpec.create();
 
@@ -551,17 +551,17 @@ class WalnutCliTest {
     }
 
     @Test
-    void verbsOfTheNodeGetTheSameHandlingOfFailures() {
-        CommandLine command = WalnutCli.commandLine(Terminal.system(), new BrokenVerb());
+    void addedCommandsGetTheSameHandlingOfFailures() {
+        CommandLine command = WalnutCli.commandLine(Terminal.system(), new BrokenCommand());
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         command.setErr(new PrintWriter(err, true, UTF_8));
         assertThat(command.execute("broken")).isEqualTo(ExitCode.FAILURE);
         assertThat(err.toString(UTF_8)).isEqualTo("walnut: the disk is gone" + System.lineSeparator());
     }
 
-    /** A verb that another module adds. */
+    /** A command that another module adds. */
     @CommandLine.Command(name = "broken")
-    static final class BrokenVerb implements java.util.concurrent.Callable<Integer> {
+    static final class BrokenCommand implements java.util.concurrent.Callable<Integer> {
         @Override
         public Integer call() throws IOException {
             throw new IOException("the disk is gone");

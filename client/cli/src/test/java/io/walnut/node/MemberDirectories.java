@@ -229,12 +229,12 @@ final class MemberDirectories {
         }
         for (Path path : paths) {
             Path target = to.resolve(from.relativize(path));
-            Path twin = copies.putIfAbsent(
+            Path earlierCopy = copies.putIfAbsent(
                     Files.readAttributes(path, BasicFileAttributes.class).fileKey(), target);
-            if (twin == null) {
+            if (earlierCopy == null) {
                 Files.copy(path, target);
             } else {
-                Files.createLink(target, twin);
+                Files.createLink(target, earlierCopy);
             }
         }
     }

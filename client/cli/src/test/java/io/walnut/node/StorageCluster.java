@@ -186,7 +186,7 @@ final class StorageCluster implements AutoCloseable {
                 log, Record.of(("<" + log + ":" + number + ">" + "x".repeat(bytes)).getBytes(StandardCharsets.UTF_8)));
     }
 
-    Ran run(Function<Terminal, Object> verb, String... arguments) {
+    Ran run(Function<Terminal, Object> command, String... arguments) {
         var out = new ByteArrayOutputStream();
         Terminal terminal = new Terminal(
                 InputStream.nullInputStream(),
@@ -196,7 +196,7 @@ final class StorageCluster implements AutoCloseable {
                 Terminal.system().connect(),
                 null,
                 false);
-        int code = new CommandLine(verb.apply(terminal))
+        int code = new CommandLine(command.apply(terminal))
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .execute(Stream.concat(Stream.of("--endpoints", members.endpoints()), Stream.of(arguments))
                         .toArray(String[]::new));

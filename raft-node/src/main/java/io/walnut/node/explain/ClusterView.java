@@ -79,13 +79,13 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
     }
 
     /** Returns everything that is wrong with a member. */
-    public List<String> troubles(String id) {
-        List<String> troubles = diskTroubles(id);
+    public List<String> problems(String id) {
+        List<String> problems = diskProblems(id);
         ClusterStatus member = answers.get(id);
         if (member != null && !member.notReady().isEmpty()) {
-            troubles.add(id + " is not ready: " + member.notReady());
+            problems.add(id + " is not ready: " + member.notReady());
         }
-        return troubles;
+        return problems;
     }
 
     /** Says why a member that runs well might not start again. */
@@ -99,22 +99,22 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
                                 + " has the alarm 'security'; see 'walnut alarm ls'. If its own certificate or access file is wrong, it will not start again; 'walnut config validate' on its machine tells");
     }
 
-    List<String> diskTroubles(String id) {
-        List<String> troubles = new ArrayList<>();
+    List<String> diskProblems(String id) {
+        List<String> problems = new ArrayList<>();
         ClusterStatus member = answers.get(id);
         if (member == null) {
-            troubles.add(id + " does not answer (" + silent.get(id) + ")");
-            return troubles;
+            problems.add(id + " does not answer (" + silent.get(id) + ")");
+            return problems;
         }
         if (member.storageFull()) {
-            troubles.add(id + " has a full disk; add room, or trim or remove logs");
+            problems.add(id + " has a full disk; enlarge it, or trim or remove logs");
         }
         if (member.storageSlow()) {
-            troubles.add(id + " has a disk that hangs or is much slower than the others; check the device");
+            problems.add(id + " has a disk that hangs or is much slower than the others; check the device");
         }
         if (member.damagedPlaces() > 0) {
-            troubles.add(id + " has read damaged bytes from its log; see 'walnut cluster damage'");
+            problems.add(id + " has read damaged bytes from its log; see 'walnut cluster damage'");
         }
-        return troubles;
+        return problems;
     }
 }

@@ -52,7 +52,8 @@ public final class Plans {
         String id = member.nodeId();
         List<String> steps = new ArrayList<>();
         if (member.storageFull()) {
-            steps.add("waits for you to add room on " + id + ", or to trim logs; it then continues without a restart");
+            steps.add("waits for you to add disk space on " + id
+                    + ", or to trim logs; it then continues without a restart");
         }
         if (member.storageSlow()) {
             steps.add("waits for the disk of " + id + " to keep up for 10 s; another member leads meanwhile if it can");

@@ -17,7 +17,7 @@ public final class Questions {
 
     public static Answer whyNoLeader(ClusterView now) {
         List<String> reasons = new ArrayList<>();
-        now.ids().forEach(id -> reasons.addAll(now.troubles(id)));
+        now.ids().forEach(id -> reasons.addAll(now.problems(id)));
         long running = now.voters().stream().filter(now.answers()::containsKey).count();
         if (running < now.majority()) {
             reasons.add("start the missing members, or check the network to them");
@@ -130,7 +130,7 @@ public final class Questions {
     }
 
     static List<String> obstacles(ClusterView before, ClusterView now, String id) {
-        List<String> obstacles = now.troubles(id);
+        List<String> obstacles = now.problems(id);
         lag(before, now, id).ifPresent(obstacles::add);
         return obstacles;
     }
@@ -165,9 +165,9 @@ public final class Questions {
 
     public static Answer disk(ClusterView now) {
         List<String> reasons = new ArrayList<>();
-        now.ids().forEach(id -> reasons.addAll(now.diskTroubles(id)));
-        List<String> troubled =
-                now.ids().stream().filter(id -> !now.diskTroubles(id).isEmpty()).toList();
+        now.ids().forEach(id -> reasons.addAll(now.diskProblems(id)));
+        List<String> failing =
+                now.ids().stream().filter(id -> !now.diskProblems(id).isEmpty()).toList();
         now.answers()
                 .forEach((id, member) -> reasons.add(member.disk()
                         .map(disk -> id + " has " + size(disk.walBytes()) + " in segments and " + size(disk.freeBytes())
@@ -190,8 +190,10 @@ public final class Questions {
                                                 + "' keeps the oldest segment that is needed, and the cleaner shrinks segments that are"
                                                 + " mostly dead; to free more space, trim logs or limit them with 'walnut log alter'"));
         return new Answer(
-                troubled.isEmpty(),
-                troubled.isEmpty() ? "all disks work and have room" : "needs attention: " + String.join(", ", troubled),
+                failing.isEmpty(),
+                failing.isEmpty()
+                        ? "all disks work and have free space"
+                        : "needs attention: " + String.join(", ", failing),
                 reasons);
     }
 

@@ -98,7 +98,7 @@ public final class BackupCommand implements Runnable {
         ClientOptions client;
 
         @Mixin
-        Sources sources;
+        SnapshotSources sources;
 
         @Option(names = "--full", description = "Copy and store every segment again.")
         boolean full;

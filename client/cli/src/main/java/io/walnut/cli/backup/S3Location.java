@@ -240,7 +240,7 @@ final class S3Location implements Location {
     private void check(Response response) throws IOException {
         if (!response.isOk()) {
             throw new IOException(bucket + " answered " + (response.statusCode() + " " + code(response)).strip()
-                    + "; check the bucket, the region, the credentials and their rights");
+                    + "; check the bucket, the region, the credentials and their permissions");
         }
     }
 

@@ -1,5 +1,5 @@
 /**
- * Backups, restores and clones. All of this runs in the command line, not in a node. See docs/operate/backup.md.
+ * {@code walnut backup ...}, and the reading of backups for {@code walnut restore}. See docs/operate/backup.md.
  *
  * <pre>
  *   node -- client port -- BackupRun -- Archive -- Location (directory or S3)

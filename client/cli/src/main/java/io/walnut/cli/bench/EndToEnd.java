@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
  * stall counts for every record that it delays. Records of other programs in the same log are skipped.
  */
 public final class EndToEnd {
-    /** Room for the writer's id and the record's number. */
+    /** Space for the writer's id and the record's number. */
     public static final int MIN_RECORD_BYTES = 2 * Long.BYTES;
 
     private static final Duration POLL = Duration.ofMillis(50);
@@ -33,7 +33,7 @@ public final class EndToEnd {
      * What to measure.
      *
      * @param rate records per second, of all writers together
-     * @param patience how long the tail may get nothing while acknowledged records are outstanding at the end
+     * @param tailTimeout how long the tail may get nothing while acknowledged records are outstanding at the end
      */
     public record Plan(
             String log,
@@ -41,7 +41,7 @@ public final class EndToEnd {
             int rate,
             Duration warmUp,
             Duration length,
-            Duration patience,
+            Duration tailTimeout,
             boolean verify) {}
 
     /**
@@ -121,7 +121,7 @@ public final class EndToEnd {
 
     private void drain(LogReader tail, long end) throws IOException {
         while (tail.nextOffset() < end) {
-            StoredRecord record = tail.poll(plan.patience);
+            StoredRecord record = tail.poll(plan.tailTimeout);
             if (record == null) {
                 throw new IOException("the tail stopped at offset " + tail.nextOffset() + "; expected records up to "
                         + end + ". See 'walnut explain why-lagging'");

@@ -72,7 +72,7 @@ public final class CertsCommand implements Runnable {
         @Option(
                 names = "--client",
                 paramLabel = "NAME",
-                description = "A client, which has the rights that the access file gives it.")
+                description = "A client, which has the permissions that the access file gives it.")
         List<String> clients = new ArrayList<>();
 
         @Option(names = "--admin", paramLabel = "NAME", description = "An admin, who may do everything.")

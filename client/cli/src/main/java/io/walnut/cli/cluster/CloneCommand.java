@@ -1,7 +1,7 @@
 package io.walnut.cli.cluster;
 
 import io.walnut.cli.backup.GracefulStop;
-import io.walnut.cli.backup.Sources;
+import io.walnut.cli.backup.SnapshotSources;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.cli.local.ThrowawayCluster;
@@ -84,7 +84,7 @@ public final class CloneCommand implements Callable<Integer> {
     ClientOptions client;
 
     @Mixin
-    Sources sources;
+    SnapshotSources sources;
 
     @Spec
     CommandSpec spec;

@@ -23,18 +23,18 @@ public final class ClusterStorage {
 
     private final Admin admin;
     private final Map<String, String> addresses;
-    private final Duration patience;
+    private final Duration waitLimit;
 
     /**
      * Finds the members.
      *
      * @param endpoints addresses that are preferred to those that the members advertise
-     * @param patience how long to wait for their work
+     * @param waitLimit how long to wait for their work
      */
-    public ClusterStorage(Walnut walnut, String endpoints, Duration patience) {
+    public ClusterStorage(Walnut walnut, String endpoints, Duration waitLimit) {
         this.admin = walnut.admin();
         this.addresses = MemberAddresses.of(walnut, endpoints);
-        this.patience = patience;
+        this.waitLimit = waitLimit;
     }
 
     /** Returns the reports by member id. That of a member that does not answer has only a failure. */
@@ -64,7 +64,7 @@ public final class ClusterStorage {
                 reports.values().stream().anyMatch(StorageReport::getBusy);
                 pause = Math.min(pause * 3 / 2, LONGEST_PAUSE_MS)) {
             Thread.sleep(pause);
-            boolean late = Duration.ofNanos(System.nanoTime() - begin).compareTo(patience) > 0;
+            boolean late = Duration.ofNanos(System.nanoTime() - begin).compareTo(waitLimit) > 0;
             reports.putAll(each((id, address) -> {
                 StorageReport last = Objects.requireNonNull(reports.get(id));
                 if (!last.getBusy()) {

@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
-/** The verbs of {@code walnut cluster} that show and change the members. Each prints the members afterwards. */
+/** The commands of {@code walnut cluster} that show and change the members. Each prints the members afterwards. */
 abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
     private static final List<String> COLUMNS =
             List.of("node", "state", "leads", "address", "peer_address", "replaces", "obstacle");
@@ -75,7 +75,7 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
         return row;
     }
 
-    /** A verb that brings a new node in. */
+    /** A command that brings a new node in. */
     abstract static class Join extends MemberCommand {
         private static final long POLL_MS = 200;
 
@@ -93,7 +93,7 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
                 converter = ClientOptions.TimeConverter.class,
                 description =
                         "How long to wait until the change is complete; exit code 5 after that (default: ${DEFAULT-VALUE}).")
-        Duration patience;
+        Duration waitLimit;
 
         @Option(names = "--no-wait", description = "Return at once. The cluster completes the change by itself.")
         boolean noWait;
@@ -130,7 +130,7 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
                 if (added == null || noWait || !added.isUnderWay()) {
                     return now;
                 }
-                if (Duration.ofNanos(System.nanoTime() - begin).compareTo(patience) > 0) {
+                if (Duration.ofNanos(System.nanoTime() - begin).compareTo(waitLimit) > 0) {
                     fail(
                             ExitCode.OUTCOME_UNKNOWN,
                             "the change is not complete yet, and the cluster continues with it;"

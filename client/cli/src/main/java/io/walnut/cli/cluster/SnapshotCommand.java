@@ -1,6 +1,6 @@
 package io.walnut.cli.cluster;
 
-import io.walnut.cli.backup.Sources;
+import io.walnut.cli.backup.SnapshotSources;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
@@ -29,7 +29,7 @@ public final class SnapshotCommand implements Callable<Integer> {
     ClientOptions client;
 
     @Mixin
-    Sources sources;
+    SnapshotSources sources;
 
     public SnapshotCommand(Terminal terminal) {
         this.terminal = terminal;
@@ -40,7 +40,7 @@ public final class SnapshotCommand implements Callable<Integer> {
         List<Map<String, @Nullable Object>> rows = new ArrayList<>();
         WalnutException failure = null;
         try (Walnut walnut = client.connect(terminal)) {
-            for (Sources.Source node : sources.list(walnut, client.endpoints, "")) {
+            for (SnapshotSources.Source node : sources.list(walnut, client.endpoints, "")) {
                 Map<String, @Nullable Object> row = new LinkedHashMap<>();
                 row.put("node", node.id());
                 long begin = System.nanoTime();

@@ -35,7 +35,7 @@ public abstract class StorageCommand implements Callable<Integer> {
             defaultValue = "60m",
             converter = ClientOptions.TimeConverter.class,
             description = "How long to wait for the members' work (default: ${DEFAULT-VALUE}).")
-    Duration patience;
+    Duration waitLimit;
 
     StorageCommand(Terminal terminal) {
         this.terminal = terminal;
@@ -48,7 +48,7 @@ public abstract class StorageCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         Map<String, StorageReport> reports;
         try (Walnut walnut = client.connect(terminal)) {
-            reports = run(new ClusterStorage(walnut, client.endpoints, patience));
+            reports = run(new ClusterStorage(walnut, client.endpoints, waitLimit));
         }
         int code = ExitCode.OK;
         for (var member : reports.entrySet()) {
@@ -165,7 +165,7 @@ public abstract class StorageCommand implements Callable<Integer> {
             mixinStandardHelpOptions = true,
             description = {
                 "Give up the records that no member has. Without --yes, only list them.",
-                "Readers are still told of the gap. Exit code 7: damage remains."
+                "Readers still see the gap. Exit code 7: damage remains."
             })
     public static final class AcceptLoss extends StorageCommand {
         @Option(names = "--yes", description = "Give them up for good.")

@@ -35,7 +35,7 @@ public final class Examples {
         if (!command.getSubcommands().isEmpty()) {
             return command.getSubcommands().values().stream()
                     .distinct()
-                    .flatMap(verb -> of(verb, all).stream().limit(1))
+                    .flatMap(subcommand -> of(subcommand, all).stream().limit(1))
                     .toList();
         }
         String name = command.getCommandSpec().qualifiedName(" ") + " ";

@@ -75,7 +75,7 @@ public final class UpCommand implements Callable<Integer> {
     @Option(
             names = "--access-file",
             paramLabel = "FILE",
-            description = "File with the rights of clients. Implies --tls.")
+            description = "File with the permissions of clients. Implies --tls.")
     @Nullable
     Path accessFile;
 

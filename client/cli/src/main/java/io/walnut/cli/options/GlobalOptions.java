@@ -49,27 +49,27 @@ final class GlobalOptions {
 
     /** Copies the options in front of the command to the command. */
     static void inherit(ParseResult top, @Nullable Path contexts) {
-        ParseResult verb = verb(top);
+        ParseResult selected = innermost(top);
         GlobalOptions global = mixin(top.commandSpec(), GlobalOptions.class);
-        OutputOption form = mixin(verb.commandSpec(), OutputOption.class);
-        if (global != null && form != null && global.output != null && !verb.hasMatchedOption("--output")) {
+        OutputOption form = mixin(selected.commandSpec(), OutputOption.class);
+        if (global != null && form != null && global.output != null && !selected.hasMatchedOption("--output")) {
             form.output = global.output;
         }
-        ClientOptions own = mixin(verb.commandSpec(), ClientOptions.class);
+        ClientOptions own = mixin(selected.commandSpec(), ClientOptions.class);
         if (global == null || own == null) {
             return;
         }
-        if (global.endpoints != null && !verb.hasMatchedOption("--endpoints")) {
+        if (global.endpoints != null && !selected.hasMatchedOption("--endpoints")) {
             own.endpoints = global.endpoints;
         }
-        if (global.deadline != null && !verb.hasMatchedOption("--deadline")) {
+        if (global.deadline != null && !selected.hasMatchedOption("--deadline")) {
             own.deadline = global.deadline;
         }
         own.debug |= global.debug;
-        CommandLine command = verb.commandSpec().commandLine();
+        CommandLine command = selected.commandSpec().commandLine();
         try {
-            boolean namesCluster = own.context != null || verb.hasMatchedOption("--endpoints");
-            ParseResult naming = namesCluster ? verb : top;
+            boolean namesCluster = own.context != null || selected.hasMatchedOption("--endpoints");
+            ParseResult naming = namesCluster ? selected : top;
             Map<String, String> context = applyContext(naming, own, contexts);
             own.credentials = CredentialOptions.merge(List.of(
                     own.credentialOptions.given(),
@@ -109,15 +109,15 @@ final class GlobalOptions {
 
     /** The options of the command that runs; null if it does not connect to a cluster. */
     static @Nullable ClientOptions ofCommand(ParseResult top) {
-        return mixin(verb(top).commandSpec(), ClientOptions.class);
+        return mixin(innermost(top).commandSpec(), ClientOptions.class);
     }
 
-    private static ParseResult verb(ParseResult top) {
-        ParseResult verb = top;
-        while (verb.hasSubcommand()) {
-            verb = verb.subcommand();
+    private static ParseResult innermost(ParseResult top) {
+        ParseResult selected = top;
+        while (selected.hasSubcommand()) {
+            selected = selected.subcommand();
         }
-        return verb;
+        return selected;
     }
 
     private static <T> @Nullable T mixin(CommandSpec spec, Class<T> type) {

@@ -145,7 +145,7 @@ public final class NewCluster {
             spec.commandLine()
                     .getErr()
                     .println(
-                            "walnut: access.file is not set, so every client of the CA may do everything with logs; add it to each file to keep rights apart");
+                            "walnut: access.file is not set, so every client of the CA may do everything with logs; add it to each file to restrict them");
         }
         if (first.security().exposed()) {
             spec.commandLine()

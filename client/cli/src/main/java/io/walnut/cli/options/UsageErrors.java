@@ -31,7 +31,8 @@ public final class UsageErrors {
     public static ParameterException commandMissing(CommandSpec spec) {
         String commands = spec.subcommands().values().stream()
                 .distinct()
-                .filter(verb -> !verb.getCommandSpec().usageMessage().hidden())
+                .filter(subcommand ->
+                        !subcommand.getCommandSpec().usageMessage().hidden())
                 .map(CommandLine::getCommandName)
                 .collect(Collectors.joining(", "));
         return new ParameterException(spec.commandLine(), "no command given; expected one of " + commands);

@@ -7,10 +7,10 @@ import io.walnut.cli.output.Finding;
 import java.util.List;
 import java.util.Set;
 
-/** Judges what {@link DiskProbe} finds. docs/reference/cli.md lists the limits. */
+/** Judges what {@link DiskChecks} finds. docs/reference/cli.md lists the limits. */
 final class DiskVerdicts {
     /** Five segments of the default size. */
-    private static final long LEAST_ROOM_BYTES = 320L << 20;
+    private static final long MIN_FREE_BYTES = 320L << 20;
 
     private static final long LITTLE_ROOM_BYTES = 2L << 30;
     private static final long LOW_BYTES_PER_SECOND = 50L << 20;
@@ -56,12 +56,13 @@ final class DiskVerdicts {
         };
     }
 
-    static Finding room(long freeBytes, long totalBytes) {
+    static Finding freeSpace(long freeBytes, long totalBytes) {
         Finding found = Finding.ok("room", size(freeBytes) + " free of " + size(totalBytes))
                 .with("free_bytes", freeBytes)
                 .with("total_bytes", totalBytes);
-        if (freeBytes < LEAST_ROOM_BYTES) {
-            return found.fail("a node needs " + size(LEAST_ROOM_BYTES) + " before its first record; add room");
+        if (freeBytes < MIN_FREE_BYTES) {
+            return found.fail("a node needs " + size(MIN_FREE_BYTES)
+                    + " before its first record; free some space or enlarge the disk");
         }
         return freeBytes < Math.max(LITTLE_ROOM_BYTES, totalBytes / 10)
                 ? found.warn("little is left; plan twice the size of the records that you keep")

@@ -95,7 +95,7 @@ final class NetCommand implements Callable<Integer> {
         }
         List<Finding> found = targets.isEmpty() ? runningMembers(time) : new ArrayList<>();
         for (Map.Entry<String, HostPort> target : targets.entrySet()) {
-            found.addAll(new NetProbe(target.getKey(), time).towards(target.getValue()));
+            found.addAll(new NetChecks(target.getKey(), time).towards(target.getValue()));
         }
         FindingList findings = new FindingList(found);
         findings.print(terminal, client.output());
@@ -173,7 +173,7 @@ final class NetCommand implements Callable<Integer> {
             for (String id : members.ids()) {
                 String name = id + " client " + members.address(id);
                 try {
-                    found.addAll(new NetProbe(name, time).measure(bytes -> members.ping(id, bytes)));
+                    found.addAll(new NetChecks(name, time).measure(bytes -> members.ping(id, bytes)));
                 } catch (WalnutException e) {
                     found.add(Finding.ok(name, MemberCalls.failure(e))
                             .fail("start the node, and check firewalls and routes"));

@@ -5,7 +5,7 @@ import static io.walnut.cli.output.Finding.time;
 
 import io.walnut.cli.output.Finding;
 
-/** Judges what {@link NetProbe} finds. docs/reference/cli.md lists the limits. */
+/** Judges what {@link NetChecks} finds. docs/reference/cli.md lists the limits. */
 final class NetVerdicts {
     private static final long SLOW_TRIP_US = 10_000;
 

@@ -91,7 +91,7 @@ public final class SelftestCommand implements Runnable {
                         directory + (Files.exists(directory) ? " is a file" : " does not exist")
                                 + "; expected a directory on the disk to test");
             }
-            FindingList findings = new DiskProbe(directory, checked(spec, duration)).run();
+            FindingList findings = new DiskChecks(directory, checked(spec, duration)).run();
             findings.print(terminal, form.output());
             return findings.ok() ? ExitCode.OK : ExitCode.NOT_OK;
         }

@@ -61,9 +61,9 @@ final class BundleSources {
     Bundle collect() throws InterruptedException {
         long end = System.nanoTime() + client.deadline.toNanos();
         Bundle bundle = new Bundle();
-        try (Walnut finding = client.connect(terminal, callLimit);
-                Walnut patient = client.connect(terminal)) {
-            MemberCalls members = new MemberCalls(patient, MemberAddresses.of(finding, client.endpoints));
+        try (Walnut discovery = client.connect(terminal, callLimit);
+                Walnut withFullDeadline = client.connect(terminal)) {
+            MemberCalls members = new MemberCalls(withFullDeadline, MemberAddresses.of(discovery, client.endpoints));
             List<Source> sources = new ArrayList<>();
             for (String id : members.ids()) {
                 sources.add(start("node " + id, "node-" + id, () -> new Texts(members.report(id), null)));

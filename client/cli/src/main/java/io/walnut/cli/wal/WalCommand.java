@@ -74,7 +74,7 @@ public final class WalCommand implements Runnable {
         public Integer call() throws IOException {
             PrintWriter out = spec.commandLine().getOut();
             try {
-                look(logDirectory(given), out);
+                runOn(logDirectory(given), out);
                 return ExitCode.OK;
             } catch (WalCorruptException e) {
                 return ended(e, ExitCode.DAMAGED);
@@ -91,7 +91,7 @@ public final class WalCommand implements Runnable {
             return code;
         }
 
-        abstract void look(Path log, PrintWriter out) throws IOException;
+        abstract void runOn(Path log, PrintWriter out) throws IOException;
     }
 
     /** Finds the log of a directory: the directory itself, or the place below it where a node keeps its log. */
@@ -130,7 +130,7 @@ public final class WalCommand implements Runnable {
                     + " Exit code 0: the log is good; 7: it is damaged.")
     static final class Verify extends Subcommand implements PrintingCommand {
         @Override
-        void look(Path log, PrintWriter out) throws IOException {
+        void runOn(Path log, PrintWriter out) throws IOException {
             try (VerifyBar bar = new VerifyBar()) {
                 WalInspector.Verified verified = WalInspector.verify(log, bar);
                 Map<String, Object> read = new LinkedHashMap<>();
@@ -187,7 +187,7 @@ public final class WalCommand implements Runnable {
         }
 
         @Override
-        void look(Path log, PrintWriter out) throws IOException {
+        void runOn(Path log, PrintWriter out) throws IOException {
             boolean whole = false;
             try {
                 OptionalLong first = from < 0 ? OptionalLong.empty() : OptionalLong.of(from);

@@ -41,7 +41,7 @@ final class WalCompactCommand extends WalCommand.Subcommand {
     Duration keepTombstones = Duration.ofDays(1);
 
     @Override
-    void look(Path log, PrintWriter out) throws IOException {
+    void runOn(Path log, PrintWriter out) throws IOException {
         Compaction done;
         try (VerifyBar bar = new VerifyBar("compacting")) {
             done = WalCompact.run(log, byKey ? Optional.of(keepTombstones) : Optional.empty(), bar);

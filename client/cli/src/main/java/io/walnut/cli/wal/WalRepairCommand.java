@@ -57,7 +57,7 @@ final class WalRepairCommand extends WalCommand.Subcommand {
     boolean yes;
 
     @Override
-    void look(Path log, PrintWriter out) throws IOException {
+    void runOn(Path log, PrintWriter out) throws IOException {
         WalRepair.Consent consent = new WalRepair.Consent(
                 Optional.ofNullable(from), end == null ? OptionalLong.empty() : OptionalLong.of(end), quarantine);
         try (VerifyBar bar = new VerifyBar()) {

@@ -22,7 +22,7 @@ final class WalStatsCommand extends WalCommand.Subcommand implements PrintingCom
     private static final String ROW = "%9s  %12s  %12s  %10s  %10s  %12s  %s%n";
 
     @Override
-    void look(Path log, PrintWriter out) throws IOException {
+    void runOn(Path log, PrintWriter out) throws IOException {
         DirectoryStats stats = DirectoryStats.of(log);
         if (form.output() != Output.TABLE) {
             out.println(Output.json(fields(log, stats)));

@@ -62,11 +62,11 @@ class ConfigCommandTest {
     void aKeyOrTokenThatIsNamedByMistakeIsNotPrinted() throws IOException {
         String key = Files.readAllLines(tls.resolve("tls.key")).get(1);
         String token = "walnut_" + "5a".repeat(32);
-        for (String verb : List.of("config show", "config validate")) {
+        for (String command : List.of("config show", "config validate")) {
             for (CommandRun run : List.of(
-                    CommandRun.of(verb, "--config", tls.resolve("tls.key")),
-                    CommandRun.of(verb, "--config", Files.writeString(directory.resolve("token"), token)),
-                    CommandRun.of(verb, "--config", file, "--set", "audit.file=" + token))) {
+                    CommandRun.of(command, "--config", tls.resolve("tls.key")),
+                    CommandRun.of(command, "--config", Files.writeString(directory.resolve("token"), token)),
+                    CommandRun.of(command, "--config", file, "--set", "audit.file=" + token))) {
                 assertThat(run.out() + run.err()).isNotEmpty().doesNotContain(key, token);
             }
         }

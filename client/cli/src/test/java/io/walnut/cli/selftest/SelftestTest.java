@@ -62,7 +62,8 @@ class SelftestTest {
     @ParameterizedTest
     @CsvSource({"300, 1000, FAIL", "1000, 2000, WARN", "50000, 1000000, WARN", "50000, 100000, OK"})
     void roomIsJudged(long freeMib, long totalMib, Verdict expected) {
-        assertThat(DiskVerdicts.room(freeMib << 20, totalMib << 20).verdict()).isEqualTo(expected);
+        assertThat(DiskVerdicts.freeSpace(freeMib << 20, totalMib << 20).verdict())
+                .isEqualTo(expected);
     }
 
     @Test

@@ -151,10 +151,10 @@ class SupportServiceTest {
         assertThat(asAdmin("log-level set debug").exitCode()).isZero();
         assertThat(asAdmin("log-level set debug --logger=raft").exitCode()).isZero();
         try (Walnut admin = client(TOKEN);
-                Walnut stranger = client(WRONG_TOKEN)) {
+                Walnut unauthenticated = client(WRONG_TOKEN)) {
             admin.createLog("orders");
             admin.append("orders", Record.of(RECORD.getBytes(UTF_8), RECORD.getBytes(UTF_8)));
-            assertThatThrownBy(() -> stranger.describe("orders")).isInstanceOf(WalnutException.class);
+            assertThatThrownBy(() -> unauthenticated.describe("orders")).isInstanceOf(WalnutException.class);
         }
         assertThat(asAdmin("log-level reset").exitCode()).isZero();
         Path file = directory.resolve("bundle.zip");

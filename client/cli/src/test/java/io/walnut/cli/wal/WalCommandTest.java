@@ -127,8 +127,8 @@ class WalCommandTest {
     @Test
     void directoryWithoutALogIsAFailureAndStaysEmpty() throws Exception {
         Path empty = Files.createDirectory(node.resolve("empty"));
-        for (String verb : List.of("verify", "dump", "repair", "stats")) {
-            assertThat(run("wal", verb, empty)).isEqualTo(1);
+        for (String command : List.of("verify", "dump", "repair", "stats")) {
+            assertThat(run("wal", command, empty)).isEqualTo(1);
             assertThat(err.toString()).startsWith("walnut: no log in " + empty).hasLineCount(1);
             assertThat(out.toString()).isEmpty();
         }
@@ -257,7 +257,7 @@ class WalCommandTest {
     }
 
     @Test
-    void bothVerbsPrintJson() throws Exception {
+    void bothCommandsPrintJson() throws Exception {
         assertThat(run("wal", "dump", log, "--from", 18, "--output", "json")).isZero();
         assertThat(json()).hasSize(2);
         assertThat(json().get(0).get("lsn").asLong()).isEqualTo(18);
@@ -374,13 +374,13 @@ class WalCommandTest {
                 "compact",
                 log.toString());
         walnut.environment().remove("WALNUT_LOG_LEVEL");
-        Path told = node.resolve("told");
-        Process process = walnut.redirectError(told.toFile())
+        Path stderr = node.resolve("stderr");
+        Process process = walnut.redirectError(stderr.toFile())
                 .redirectOutput(node.resolve("printed").toFile())
                 .start();
         assertThat(process.waitFor()).isZero();
         assertThat(Files.readString(node.resolve("printed"))).contains("segments               2             1");
-        assertThat(told).isEmptyFile();
+        assertThat(stderr).isEmptyFile();
     }
 
     @Test

@@ -30,7 +30,7 @@ class CommandLineCountsTest extends WithNode {
                 (endpoints, deadline) -> Walnut.builder().endpoints(endpoints).deadline(deadline),
                 null,
                 false);
-        int actual = WalnutCli.commandLine(terminal)
+        int actual = WalnutCli.commandLineFor(terminal, words.split(" ", -1))
                 .setErr(new PrintWriter(out, true, UTF_8))
                 .execute((words + " --endpoints " + endpoint).split(" ", -1));
         assertThat(actual).as(out.toString(UTF_8)).isEqualTo(exitCode);

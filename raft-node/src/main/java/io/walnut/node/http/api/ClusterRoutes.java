@@ -86,7 +86,7 @@ record ClusterRoutes(NodeConfig config, ClusterOperations cluster, StatusPoll po
                 .ifPresent(disk -> json.put("wal_bytes", disk.walBytes())
                         .put("unneeded_bytes", disk.unneededBytes())
                         .put("free_bytes", disk.freeBytes()));
-        view.troubles(status.nodeId()).forEach(json.putArray("troubles")::add);
+        view.problems(status.nodeId()).forEach(json.putArray("troubles")::add);
     }
 
     private void traffic(Call call, ObjectNode answer) throws InterruptedException {

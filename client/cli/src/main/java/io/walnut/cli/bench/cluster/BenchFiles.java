@@ -34,7 +34,7 @@ final class BenchFiles {
         return path != null && Files.isDirectory(path) && Files.isWritable(path);
     }
 
-    /** @param smaller how to ask for a run that needs less room */
+    /** @param smaller how to ask for a run that needs less disk space */
     static void requireRoom(Path directory, long neededBytes, String smaller) throws IOException {
         long free = Files.getFileStore(directory).getUsableSpace();
         if (free < neededBytes) {

@@ -41,7 +41,7 @@ final class ClusterBench {
     private static final long LEAST_FREE_BYTES = 1_000_000_000;
     private static final int PLOT_POINTS_PER_WINDOW = 8;
     private static final Duration POLL = Duration.ofMillis(100);
-    private static final Duration PATIENCE = Duration.ofMinutes(1);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final ThrowawayCluster throwaway;
     private final LocalCluster cluster;
@@ -322,10 +322,10 @@ final class ClusterBench {
     }
 
     private void await(String otherwise, BooleanSupplier condition) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw new IOException(otherwise + " within " + PATIENCE.toSeconds() + " s");
+                throw new IOException(otherwise + " within " + TIMEOUT.toSeconds() + " s");
             }
             pass(POLL);
         }

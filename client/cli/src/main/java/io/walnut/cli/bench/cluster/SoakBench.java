@@ -56,7 +56,7 @@ final class SoakBench implements AutoCloseable {
     private static final int OPENED_AT_ONCE = 250;
     private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
     private static final Duration PROGRESS_EVERY = Duration.ofSeconds(10);
-    private static final Duration PATIENCE = Duration.ofMinutes(5);
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     private final ThrowawayCluster throwaway;
     private final LocalCluster cluster;
@@ -181,7 +181,7 @@ final class SoakBench implements AutoCloseable {
         }
         long _ = startAndAppend();
         // The figures are those of a node that has caught up with its background work.
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         long before;
         long now = probe.cpuNanos();
         do {
@@ -245,7 +245,7 @@ final class SoakBench implements AutoCloseable {
     }
 
     private double longestAppendDuringSnapshotMs() throws IOException, InterruptedException {
-        try (Walnut walnut = cluster.client().deadline(PATIENCE).build();
+        try (Walnut walnut = cluster.client().deadline(TIMEOUT).build();
                 AppendLoad load =
                         new AppendLoad(cluster::client, PROBE_LOG, Shape.oneInFlight(1, plan.recordBytes()))) {
             var _ = walnut.status(); // connects
@@ -272,7 +272,7 @@ final class SoakBench implements AutoCloseable {
         throwaway.guard(cluster::start);
         cluster.awaitReady(LocalCluster.START_TIMEOUT);
         // A new client, because the pauses between the attempts of an old one would be measured, too.
-        try (Walnut walnut = cluster.client().deadline(PATIENCE).build()) {
+        try (Walnut walnut = cluster.client().deadline(TIMEOUT).build()) {
             walnut.append(PROBE_LOG, Record.of(new byte[plan.recordBytes()]));
             return System.nanoTime();
         }
@@ -303,7 +303,7 @@ final class SoakBench implements AutoCloseable {
     /** Tails each idle log in a thread, until the client is closed. Returns when the node has all of these calls. */
     private List<CompletableFuture<?>> openTails(Walnut walnut) throws IOException, InterruptedException {
         List<CompletableFuture<?>> tails = new ArrayList<>();
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (tails.size() < plan.tails()) {
             // In steps, because on a slow machine most of a large burst would time out and be sent again.
             int from = tails.size();
@@ -348,18 +348,18 @@ final class SoakBench implements AutoCloseable {
 
     private void awaitAcknowledgement(AppendLoad load) throws IOException, InterruptedException {
         Future<Long> next = load.nextAcknowledgement();
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!isDone(next, LOOK_EVERY)) {
             load.check();
             if (System.nanoTime() - deadline > 0) {
-                throw new IOException("no append was acknowledged within " + PATIENCE.toSeconds() + " s");
+                throw new IOException("no append was acknowledged within " + TIMEOUT.toSeconds() + " s");
             }
         }
     }
 
     private void await(Future<?> work) throws IOException, InterruptedException {
-        if (!isDone(work, PATIENCE)) {
-            throw new IOException("the node has not answered within " + PATIENCE.toSeconds() + " s");
+        if (!isDone(work, TIMEOUT)) {
+            throw new IOException("the node has not answered within " + TIMEOUT.toSeconds() + " s");
         }
     }
 

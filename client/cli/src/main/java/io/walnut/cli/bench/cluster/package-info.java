@@ -1,4 +1,4 @@
-/** The commands {@code wal bench}, {@code bench cluster} and {@code bench soak}, which measure the engine and local nodes. */
+/** {@code walnut bench cluster} and {@code walnut bench soak}, which measure local nodes. */
 @NullMarked
 package io.walnut.cli.bench.cluster;
 

@@ -49,7 +49,7 @@ public final class Bench implements AutoCloseable {
      * @param subjects logs to measure, in this order
      * @param warmUp duration of the warm-up of each row
      * @param measured measured time of each row, for all rounds together; the reference takes the same time in addition
-     * @param large whether to write logs of 10 GiB even if there is little room
+     * @param large whether to write logs of 10 GiB even if there is little free space
      */
     public record Plan(List<Subject> subjects, Duration warmUp, Duration measured, boolean large) {
         public Plan {

@@ -21,16 +21,20 @@ import org.HdrHistogram.Histogram;
  */
 record OpenRow(String id, String workload, int gib, WalOptions.Verification verification, int opens, Against against)
         implements Row {
-    private static final long ROOM = 2; // free space to leave, as a multiple of the size of the log
+    private static final long SPARE_FACTOR = 2; // free space to leave, as a multiple of the size of the log
     private static final int DIGITS = 3;
 
     @Override
     public void run(Bench bench, RowListener report) throws IOException {
         long bytes = (long) gib << 30;
-        if (gib > 1 && !bench.plan().large() && bench.usableBytes() < (ROOM + 1) * bytes) {
+        if (gib > 1 && !bench.plan().large() && bench.usableBytes() < (SPARE_FACTOR + 1) * bytes) {
             bench.note(
                     "%s '%s' is skipped: it requires %,d MB of free disk space and there are %,d MB; --large runs it anyway"
-                            .formatted(id, workload, (ROOM + 1) * bytes / 1_000_000, bench.usableBytes() / 1_000_000));
+                            .formatted(
+                                    id,
+                                    workload,
+                                    (SPARE_FACTOR + 1) * bytes / 1_000_000,
+                                    bench.usableBytes() / 1_000_000));
             return;
         }
         for (WalSubject ours : bench.ours()) {

@@ -8,6 +8,6 @@ public interface RowListener {
     /** Called if a row, or one log in it, could not be measured. The run continues with the others. */
     void failed(String row, String workload, String backend, Exception cause);
 
-    /** Called with something that readers of the figures must know, such as a missing {@code fio}, or no room for a row. */
+    /** Called with something that readers of the figures must know, such as a missing {@code fio}, or too little free space for a row. */
     void note(String text);
 }

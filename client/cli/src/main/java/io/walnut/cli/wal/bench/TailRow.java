@@ -25,7 +25,7 @@ import org.HdrHistogram.Histogram;
  */
 record TailRow(String id, String workload, int followers, int recordBytes, int batch) implements Row {
     private static final int DIGITS = 3;
-    private static final Duration PATIENCE = Duration.ofMillis(20);
+    private static final Duration POLL_TIMEOUT = Duration.ofMillis(20);
 
     @Override
     public void run(Bench bench, RowListener report) throws IOException {
@@ -104,7 +104,7 @@ record TailRow(String id, String workload, int followers, int recordBytes, int b
             try (cursor) {
                 while (!bench.isStopped()) {
                     boolean last = appendedAll.getCount() == 0;
-                    if (!cursor.next(PATIENCE)) {
+                    if (!cursor.next(POLL_TIMEOUT)) {
                         if (last) {
                             break;
                         }

@@ -115,7 +115,7 @@ public final class WalBenchCommand implements Callable<Integer>, PrintingCommand
         List<Subject> chosen = chosen();
         Plot drawing = plot == null ? null : Plot.into(plot, spec.commandLine());
         PrintWriter out = spec.commandLine().getOut();
-        Printer printer = new Printer(form, out, spec.commandLine().getErr());
+        RowPrinter printer = new RowPrinter(form, out, spec.commandLine().getErr());
         printer.begin(Machine.of(directory), chosen);
         var finished = new CountDownLatch(1);
         Thread interrupt = null;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs {@code src/test/browser/console.test.js} against three node processes, and a node with rights. */
+/** Runs {@code src/test/browser/console.test.js} against three node processes, and a node with an access file. */
 @Tag("slow")
 class ConsoleBrowserTest {
     private static final Path SCRIPTS = Path.of("src/test/browser");

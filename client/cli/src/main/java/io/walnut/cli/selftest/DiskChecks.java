@@ -29,12 +29,12 @@ import org.HdrHistogram.Histogram;
  * Tries in a directory what a node does there. The files keep their names until the end, because some file systems skip the syncs of
  * a deleted file.
  */
-final class DiskProbe {
+final class DiskChecks {
     private static final int SMALL_BYTES = 4 << 10;
     private static final int LARGE_BYTES = 1 << 20;
     private static final long MOST_FILE_BYTES = 128L << 20;
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
-    private static final Duration PATIENCE_AT_EXIT = Duration.ofSeconds(5);
+    private static final Duration GRACE = Duration.ofSeconds(30);
+    private static final Duration GRACE_AT_EXIT = Duration.ofSeconds(5);
     private static final Path MOUNTS = Path.of("/proc/self/mounts");
     private static final List<String> FILES = List.of("file", "link", "renamed", "small", "large");
 
@@ -43,20 +43,20 @@ final class DiskProbe {
     private final Path scratch;
 
     /** @param duration length of each of the two measurements */
-    DiskProbe(Path directory, Duration duration) {
+    DiskChecks(Path directory, Duration duration) {
         this.directory = directory;
         this.duration = duration;
         this.scratch = directory.resolve("walnut-selftest-"
                 + Long.toHexString(ThreadLocalRandom.current().nextLong()));
     }
 
-    /** Removes its files at the end, and if the process is told to stop. */
+    /** Removes its files at the end, and if the process receives a signal to stop. */
     FindingList run() throws IOException, InterruptedException {
-        FileStore store = TimeLimit.call(PATIENCE, () -> Files.getFileStore(directory));
+        FileStore store = TimeLimit.call(GRACE, () -> Files.getFileStore(directory));
         long freeBytes = store.getUsableSpace();
         List<Finding> found = new ArrayList<>(List.of(
                 DiskVerdicts.fileSystem(store.type(), mountOptions(store)),
-                DiskVerdicts.room(freeBytes, store.getTotalSpace())));
+                DiskVerdicts.freeSpace(freeBytes, store.getTotalSpace())));
         Runtime.getRuntime().addShutdownHook(new Thread(this::removeAtExit, "selftest-exit"));
         try {
             Finding files = attempt("files", this::files);
@@ -64,18 +64,18 @@ final class DiskProbe {
             if (files.verdict() == Finding.Verdict.OK) {
                 found.add(attempt("hard links", this::links));
                 found.add(attempt("sync", this::syncs));
-                // Leaves most of the room to a node that may be running.
+                // Leaves most of the free space to a node that may be running.
                 found.add(attempt("bandwidth", () -> bandwidth(Math.min(MOST_FILE_BYTES, freeBytes / 4))));
             }
         } finally {
-            TimeLimit.call(PATIENCE, this::remove);
+            TimeLimit.call(GRACE, this::remove);
         }
         return new FindingList(found);
     }
 
     private Finding attempt(String check, Callable<Finding> work) throws InterruptedException {
         try {
-            return TimeLimit.call(duration.plus(PATIENCE), work);
+            return TimeLimit.call(duration.plus(GRACE), work);
         } catch (IOException e) {
             return Finding.ok(
                             check,
@@ -182,7 +182,7 @@ final class DiskProbe {
 
     private void removeAtExit() {
         try {
-            TimeLimit.call(PATIENCE_AT_EXIT, this::remove);
+            TimeLimit.call(GRACE_AT_EXIT, this::remove);
         } catch (IOException | InterruptedException e) {
             System.err.println(
                     Printable.of("walnut: cannot remove " + scratch + " (" + e.getMessage() + "); delete it"));

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Prints each result as soon as it is there. Notes and errors go to standard error; in the JSON formats, the machine does too.
  */
-final class Printer implements RowListener {
+final class RowPrinter implements RowListener {
     private static final String LINE = "     %-16s %12s %9s %9s %9s %9s %9s %10s %10s %6s%n";
 
     /** A reference is called unsteady if its rounds differ by more than this factor. */
@@ -30,7 +30,7 @@ final class Printer implements RowListener {
     private boolean failures;
     private String workload = "";
 
-    Printer(Form form, PrintWriter out, PrintWriter err) {
+    RowPrinter(Form form, PrintWriter out, PrintWriter err) {
         this.form = form;
         this.out = out;
         this.err = err;

@@ -20,7 +20,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** Chooses the nodes that a command asks for a snapshot. A mixin. */
-public final class Sources {
+public final class SnapshotSources {
     @Option(
             names = "--node",
             paramLabel = "NODE",

@@ -19,11 +19,11 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /** Measures the way from this machine to one address. */
-final class NetProbe {
+final class NetChecks {
     private static final int CONNECT_MS = 5_000;
     private static final int GREETING_MS = 1_000;
     private static final int PINGS = 25;
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration GRACE = Duration.ofSeconds(30);
 
     private final String name;
     private final Duration duration;
@@ -34,7 +34,7 @@ final class NetProbe {
     }
 
     /** @param duration how long to measure the bandwidth */
-    NetProbe(String name, Duration duration) {
+    NetChecks(String name, Duration duration) {
         this.name = name;
         this.duration = duration;
     }
@@ -81,7 +81,7 @@ final class NetProbe {
 
     List<Finding> measure(Ping ping) throws InterruptedException {
         try {
-            return TimeLimit.call(duration.plus(PATIENCE), () -> timeAndBandwidth(ping));
+            return TimeLimit.call(duration.plus(GRACE), () -> timeAndBandwidth(ping));
         } catch (IOException e) {
             return List.of(Finding.ok(name, e.getMessage() == null ? "the connection was closed" : e.getMessage())
                     .fail("the test broke off; check that the other side still runs, and the MTU of the route"));
