@@ -99,9 +99,9 @@ final class KeyCompaction {
     private boolean judge(long offset, BatchView record, long appendedMs) {
         long endsMs = Compaction.NEVER;
         if (record.deletes()) {
-            endsMs = after(appendedMs, keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
+            endsMs = Compaction.after(appendedMs, keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
         } else if (record.timeToLiveMs() != BatchWriter.FOR_EVER) {
-            endsMs = after(record.timeMs(appendedMs), record.timeToLiveMs());
+            endsMs = Compaction.after(record.timeMs(appendedMs), record.timeToLiveMs());
         }
         ByteBuffer key = record.key();
         if (unknownKeys && key != null) {
@@ -115,10 +115,6 @@ final class KeyCompaction {
             expiresMs = Math.min(expiresMs, endsMs);
         }
         return true;
-    }
-
-    private static long after(long timeMs, long durationMs) {
-        return timeMs > Compaction.NEVER - durationMs ? Compaction.NEVER : timeMs + durationMs;
     }
 
     private void submit() {

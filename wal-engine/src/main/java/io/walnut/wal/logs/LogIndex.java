@@ -27,7 +27,6 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -60,6 +59,8 @@ public final class LogIndex {
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
     private final BatchCommands batches = new BatchCommands(byId, needed, cursors, batchesInHeap);
+    private final DueLogs retention = new DueLogs(byId);
+    private final DueLogs compactions = new DueLogs(byId);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
     /** The logs with pending removals, each once. Includes deleted ones. */
@@ -119,8 +120,9 @@ public final class LogIndex {
         begunLsn = lsn;
         Result result = execute(lsn, command);
         nextLsn = lsn + 1;
-        for (Listener listener : listeners) {
-            for (LogState log : byId.changed) {
+        for (LogState log : byId.changed) {
+            reschedule(log);
+            for (Listener listener : listeners) {
                 listener.changed(log.id);
             }
         }
@@ -129,6 +131,13 @@ public final class LogIndex {
             wakeMaintenance.run();
         }
         return result;
+    }
+
+    private void reschedule(LogState log) {
+        if (log.hasExtras()) { // otherwise it has no settings
+            retention.changed(log.id);
+            compactions.changed(log.id);
+        }
     }
 
     private Result execute(long lsn, ByteBuffer command) {
@@ -352,6 +361,8 @@ public final class LogIndex {
             var step = new Rewinds.Step(timeMs(), toMs);
             rewinds = rewinds.then(step);
             byId.changeAll(log -> log.rewind(step));
+            retention.allChanged();
+            compactions.allChanged();
         }
         return new Result.Appends(List.of());
     }
@@ -572,12 +583,14 @@ public final class LogIndex {
         return log == null ? LogPolicy.NONE : log.policy();
     }
 
-    /** Returns the ids of all logs, in no particular order. */
+    /** Returns the ids of all logs, in ascending order. */
     public List<Long> ids() {
-        return byId.ids(_ -> true);
+        List<Long> ids = new ArrayList<>();
+        byId.inOrder().forEachRemaining(log -> ids.add(log.id));
+        return ids;
     }
 
-    /** Returns the ids of the logs that {@link Expire} would change at a time. Checks every log. */
+    /** Returns the ids of the logs that {@link Expire} would change at a time. */
     public List<Long> dueToExpire(long nowMs) {
         return dueLogs(nowMs).stream().map(Retain.Due::logId).toList();
     }
@@ -600,11 +613,11 @@ public final class LogIndex {
         return commands;
     }
 
-    /** Looks at every log in memory, but reads files only for those that have something to trim. */
+    /** Reads files only for the logs that have something to trim. */
     private List<Retain.Due> dueLogs(long nowMs) {
         Rewinds times = rewinds;
         List<Retain.Due> due = new ArrayList<>();
-        for (long id : byId.ids(log -> log.mayNeedTrim(nowMs, times) || log.dueToBeSealed(nowMs, times))) {
+        for (long id : retention.search(nowMs, times, log -> log.retentionDueMs(times))) {
             Retain.Due found;
             try {
                 found = read(
@@ -623,7 +636,6 @@ public final class LogIndex {
                 due.add(found);
             }
         }
-        due.sort(Comparator.comparingLong(Retain.Due::logId));
         return due;
     }
 
@@ -636,9 +648,9 @@ public final class LogIndex {
         return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
     }
 
-    /** Returns the ids of the logs that are to be compacted at a time. Checks every log. */
+    /** Returns the ids of the logs that are to be compacted at a time. */
     public List<Long> dueToBeCompacted(long nowMs) {
-        return byId.ids(log -> log.dueToBeCompacted(nowMs));
+        return compactions.search(nowMs, rewinds, log -> log.compactionDueMs(nowMs));
     }
 
     /** Returns the lowest LSN that any log needs for its records, or {@link #NEEDS_NONE}. The WAL may be trimmed below it. */
@@ -652,8 +664,8 @@ public final class LogIndex {
     }
 
     /**
-     * Returns the commands that the settings of the logs require at a time: trims, and seals of idle logs. Checks every log
-     * but changes nothing; the caller submits the commands like any others.
+     * Returns the commands that the settings of the logs require at a time: trims, and seals of idle logs. Changes
+     * nothing; the caller submits the commands like any others.
      */
     public List<Command> due(long nowMs) {
         var commands = new ArrayList<Command>();
@@ -780,6 +792,7 @@ public final class LogIndex {
     boolean recount(LogState log) {
         LogBatches view = log.batches(files);
         boolean replaced = log.replaceFiled(view.index().filed, view.countLive());
+        reschedule(log);
         needed.update(log);
         return replaced;
     }
@@ -788,6 +801,7 @@ public final class LogIndex {
         if (log.counted(step)) {
             withRemovals.add(log);
         }
+        reschedule(log);
         needed.update(log);
     }
 }

@@ -399,17 +399,30 @@ final class LogState extends BatchIndex {
         return remove(before, startOffset(), within.removed(), dropped);
     }
 
-    synchronized boolean dueToBeCompacted(long nowMs) {
-        return policy().compactByKey() && compaction().isDue(startOffset(), endOffset(), nowMs);
+    /** See {@link Compaction#dueMs}. */
+    synchronized long compactionDueMs(long nowMs) {
+        return policy().compactByKey() ? compaction().dueMs(startOffset(), endOffset(), nowMs) : DueLogs.NEVER;
     }
 
-    /** Returns false if the settings certainly require no trim at a time. Reads no file. */
-    synchronized boolean mayNeedTrim(long nowMs, Rewinds rewinds) {
+    /** Returns the time before which the settings certainly require neither a trim nor a seal. Reads no file. */
+    synchronized long retentionDueMs(Rewinds rewinds) {
         LogSettings settings = settings();
-        return (settings.maxRecords() > 0 && endOffset() - startOffset() > settings.maxRecords())
-                || (settings.maxAgeMs() > 0 && firstTimestampMs() < rewinds.stored(nowMs - settings.maxAgeMs()))
+        if ((settings.maxRecords() > 0 && endOffset() - startOffset() > settings.maxRecords())
                 || (settings.maxBytes() > 0
-                        && bytesInHeap() + (filed == null ? 0 : filed.bytes()) > settings.maxBytes());
+                        && bytesInHeap() + (filed == null ? 0 : filed.bytes()) > settings.maxBytes())) {
+            return Long.MIN_VALUE;
+        }
+        boolean ages = settings.maxAgeMs() > 0 && firstTimestampMs() != Long.MAX_VALUE;
+        return Math.min(
+                ages ? Compaction.after(rewinds.visible(firstTimestampMs()) + 1, settings.maxAgeMs()) : DueLogs.NEVER,
+                sealDueMs(rewinds));
+    }
+
+    private long sealDueMs(Rewinds rewinds) {
+        long idleMs = settings().idleSealMs();
+        return sealed || idleMs == 0
+                ? DueLogs.NEVER
+                : Compaction.after(rewinds.visible(Math.max(createdMs, lastTimestampMs())), idleMs);
     }
 
     synchronized LogBatches batches(IndexFiles files) {

@@ -1,17 +1,17 @@
 package io.walnut.wal.logs;
 
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * page is removed with its last log. One thread makes changes, while any thread can read.
  */
 final class LogsById {
-    private static final int PAGE = 64;
+    static final int PAGE = 64;
 
     private final Map<Long, AtomicReferenceArray<@Nullable LogState>> pages = new ConcurrentHashMap<>();
     private final AtomicInteger size = new AtomicInteger();
@@ -96,30 +96,33 @@ final class LogsById {
 
     /** Returns the logs from an id on, sorted by id. */
     Iterator<LogState> inOrder(long fromId) {
-        return pages.entrySet().stream()
-                .filter(entry -> entry.getKey() >= page(fromId))
-                .sorted(Comparator.comparingLong(Map.Entry::getKey))
-                .flatMap(entry -> IntStream.range(0, PAGE).mapToObj(entry.getValue()::get))
-                .filter(Objects::nonNull)
+        return pages.keySet().stream()
+                .filter(page -> page >= page(fromId))
+                .sorted()
+                .flatMap(page -> inPage(page).stream())
                 .filter(log -> log.id >= fromId)
                 .iterator();
     }
 
-    /** Returns the ids of the logs that match, in no particular order. */
-    List<Long> ids(Predicate<LogState> matches) {
-        var ids = new ArrayList<Long>();
-        for (AtomicReferenceArray<@Nullable LogState> page : pages.values()) {
-            for (int i = 0; i < PAGE; i++) {
-                LogState log = page.get(i);
-                if (log != null && matches.test(log)) {
-                    ids.add(log.id);
-                }
-            }
-        }
-        return ids;
+    /** Returns a view of the numbers of the pages that have logs. */
+    Set<Long> pages() {
+        return Collections.unmodifiableSet(pages.keySet());
     }
 
-    private static long page(long id) {
+    /** Returns the logs of a page, sorted by id. */
+    List<LogState> inPage(long number) {
+        AtomicReferenceArray<@Nullable LogState> page = pages.get(number);
+        List<LogState> logs = new ArrayList<>(PAGE);
+        for (int i = 0; page != null && i < PAGE; i++) {
+            LogState log = page.get(i);
+            if (log != null) {
+                logs.add(log);
+            }
+        }
+        return logs;
+    }
+
+    static long page(long id) {
         return id / PAGE;
     }
 

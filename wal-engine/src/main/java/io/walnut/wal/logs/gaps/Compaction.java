@@ -35,12 +35,26 @@ public record Compaction(OffsetRanges removed, long cleanOffset, long timestampM
      * that a small log loses its expired records at once.
      */
     public boolean isDue(long startOffset, long endOffset, long nowMs) {
+        return dueMs(startOffset, endOffset, nowMs) == Long.MIN_VALUE;
+    }
+
+    /** Returns {@link Long#MIN_VALUE} if the log {@link #isDue}, and otherwise a later time before which it will not be. */
+    public long dueMs(long startOffset, long endOffset, long nowMs) {
         long added = endOffset - Math.max(startOffset, cleanOffset);
         long kept = endOffset - startOffset - added - removed.offsets();
         long pauseMs = MINUTE_MS * Math.clamp(kept / RECORDS_PER_MINUTE, 1, LONGEST_PAUSE_MINUTES);
         // The absolute value, because the clock of an earlier leader may have been ahead.
         boolean paused = Math.abs(nowMs - timestampMs) >= pauseMs;
-        return (nowMs >= expiresMs && (paused || kept <= RECORDS_PER_MINUTE))
-                || (added > 0 && (paused || added >= kept));
+        if ((nowMs >= expiresMs && (paused || kept <= RECORDS_PER_MINUTE))
+                || (added > 0 && (paused || added >= kept))) {
+            return Long.MIN_VALUE;
+        }
+        long pauseEndMs = after(timestampMs, pauseMs);
+        return Math.min(added > 0 ? pauseEndMs : NEVER, expiresMs > nowMs ? expiresMs : pauseEndMs);
+    }
+
+    /** Adds a duration to a time. Returns {@link #NEVER} if the sum overflows. */
+    public static long after(long timeMs, long durationMs) {
+        return timeMs > NEVER - durationMs ? NEVER : timeMs + durationMs;
     }
 }
