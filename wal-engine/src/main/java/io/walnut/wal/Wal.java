@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -234,7 +235,17 @@ public final class Wal implements AutoCloseable {
      * removed. Appends, reads and changes continue while the links are made; the checkpoint is the log as it was at the roll.
      */
     public Checkpoint checkpoint(Path targetDirectory) throws WalException {
-        return engine.checkpoint(targetDirectory);
+        return checkpoint(targetDirectory, Set.of());
+    }
+
+    /**
+     * Like {@link #checkpoint(Path)}, for a directory that already has links to some segments, such as that of an earlier checkpoint.
+     * Makes only the other links. The caller deletes the old links that the result does not list.
+     *
+     * @param linked the names of the files in the directory that are the same files as in the log's directory
+     */
+    public Checkpoint checkpoint(Path targetDirectory, Set<String> linked) throws WalException {
+        return engine.checkpoint(targetDirectory, Set.copyOf(linked));
     }
 
     /**

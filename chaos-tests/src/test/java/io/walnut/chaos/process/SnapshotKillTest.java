@@ -104,7 +104,7 @@ class SnapshotKillTest {
     }
 
     private void snapshotRound(String follower) throws Exception {
-        Callable<Boolean> building = () -> Files.exists(group(follower).resolve("building"));
+        Callable<Boolean> building = () -> Files.exists(group(follower).resolve("building/image"));
         kill("taking", follower, building, takeAside(follower)::isDone, building);
         cluster.kill(follower);
         NumberedLoad.makeEntries(walnut, ENTRIES);

@@ -128,7 +128,7 @@ class ClusterIndexDamageTest {
                 assertThat(file.resolveSibling(name + ".copy")).hasSameBinaryContentAs(file);
             }
             try (Stream<Path> links = Files.walk(cluster.group(n).resolve("snapshots"))) {
-                List<Path> all = links.filter(link -> link.toString().endsWith(".batches"))
+                List<Path> all = links.filter(link -> IndexMaintenance.isFileName(String.valueOf(link.getFileName())))
                         .toList();
                 assertThat(all).isNotEmpty();
                 for (Path link : all) {
@@ -141,6 +141,36 @@ class ClusterIndexDamageTest {
 
     private static void verify(Path file) throws IOException {
         var _ = SnapshotFile.of(file).verify(file);
+    }
+
+    @Test
+    void aLayerOfTheImageIsReplacedByAScrubOrAtAStart() throws Exception {
+        start(1, 2, 3);
+        for (int i = 0; i < 10; i++) {
+            cluster.walnut.createLog("idle-" + i);
+        }
+        cluster.snapshot();
+        int follower = member(false);
+        for (List<String> instances : INSTANCES) {
+            harm(follower, layer(follower), instances, Harm.FLIP);
+            scrubAndExpectWhole();
+        }
+
+        for (List<String> instances : INSTANCES) {
+            String layer = layer(follower);
+            cluster.stop(follower);
+            harm(follower, layer, instances, Harm.FLIP);
+            cluster.start(follower);
+            cluster.settle();
+            assertThat(cluster.member(follower).logs().pages().index().size()).isEqualTo(11);
+            cluster.snapshot();
+            scrubAndExpectWhole();
+        }
+    }
+
+    private String layer(int n) throws InterruptedException {
+        Members.await("a layer", () -> files(n).files().getLast().endsWith(".logs"));
+        return files(n).files().getLast();
     }
 
     @Test

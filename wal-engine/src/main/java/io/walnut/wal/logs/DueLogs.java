@@ -65,7 +65,7 @@ final class DueLogs {
             earliestFirst.clear();
             pages.addAll(byId.pages());
         }
-        searchedMs = nowMs;
+        searchedMs = Long.MAX_VALUE; // if this search fails, the next one looks at all logs
         searchedWith = rewinds;
         for (Iterator<Long> changed = changedPages.iterator(); changed.hasNext(); ) {
             pages.add(changed.next());
@@ -85,6 +85,7 @@ final class DueLogs {
             }
             setTimer(page, earliestMs);
         }
+        searchedMs = nowMs;
         return due;
     }
 

@@ -11,19 +11,23 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.NoSuchElementException;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The encoding of the state of all logs. Equal states without index files have equal bytes. Big endian; {@code v} is a variable-length integer in
  * base 128:
  *
  * <pre>
- *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | logs i32 | log ...
+ *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
  *  | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
+ *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
+ *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
@@ -38,7 +42,7 @@ import java.util.zip.CheckedOutputStream;
  *            | ranges v | (distance from the previous one v | length v) ... | clean offset v | compacted v | expires v
  * </pre>
  *
- * The version of an image is that of its state plus one. Only version 4 has the rewinds, the files and {@code filed}; its
+ * The version of an image is that of its state plus one. Only version 4 has the rewinds, the files, the {@linkplain ImageLayers layers} and {@code filed}; its
  * {@code batches} are those that are not in files. From version 3 on, the producers of a log are followed by the offset below which
  * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
  * Version 1 also lacks the {@code bytes} of batches, and the extras.
@@ -51,6 +55,10 @@ final class Image {
     static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
     static final int VERSION = 4;
     static final int OLDEST_VERSION = 1;
+
+    /** The version of the entries in a layer. If they change, the header must say which version each layer has. */
+    static final int LAYER_VERSION = 4;
+
     static final int SEALED = 1;
     static final int EXTRAS = 2;
     static final int POLICY = 4;
@@ -62,15 +70,34 @@ final class Image {
 
     /** The fields of an image in front of the logs. */
     record Header(
-            int version, long nextLogId, long lastTimestampMs, Rewinds rewinds, List<IndexFile> files, long filedLsn) {}
-
-    /** Supplies copies of the logs, sorted by id and without pending removals. */
-    interface Source {
-        LogState next();
+            int version,
+            long nextLogId,
+            long lastTimestampMs,
+            Rewinds rewinds,
+            List<IndexFile> files,
+            long filedLsn,
+            List<IndexFile> layers) {
+        Header withLayers(List<IndexFile> named) {
+            return new Header(version, nextLogId, lastTimestampMs, rewinds, files, filedLsn, named);
+        }
     }
 
-    /** Writes the logs one by one, sorted by id, without collecting their batches in memory. */
-    static void write(OutputStream target, Header header, Source logs, int count) throws IOException {
+    /** @param log a copy without pending removals, or null if the log has been deleted */
+    record Entry(long id, @Nullable LogState log) {}
+
+    /** Supplies entries, sorted by id. */
+    interface Source {
+        Entry next();
+    }
+
+    record Entries(int count, Source source) {
+        static final Entries NONE = new Entries(0, () -> {
+            throw new NoSuchElementException();
+        });
+    }
+
+    /** Writes the entries one by one, without collecting their batches in memory. Returns about the number of bytes. */
+    static long write(OutputStream target, Header header, Entries entries) throws IOException {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
         DataOutputStream out =
@@ -92,17 +119,42 @@ final class Image {
                 out.writeLong(file.toLsn);
                 out.writeLong(file.id);
                 out.writeInt(file.blocks);
-                out.writeLong(file.batches);
+                out.writeLong(file.entries);
                 out.writeLong(file.deadBatches);
             }
+            out.writeInt(header.layers().size());
+            for (IndexFile layer : header.layers()) {
+                out.writeLong(layer.id);
+                out.writeInt(layer.blocks);
+                out.writeInt(Math.toIntExact(layer.entries));
+            }
         }
-        out.writeInt(count);
-        for (int i = 0; i < count; i++) {
-            write(out, logs.next(), version);
-        }
+        out.writeInt(entries.count());
+        write(out, entries, version);
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());
         out.flush();
+        return out.size();
+    }
+
+    /** Writes the content of a layer, which is only the entries. Its file has the checksums. */
+    static void writeLayer(OutputStream target, Entries entries) throws IOException {
+        var out = new DataOutputStream(new BufferedOutputStream(target, BUFFER_BYTES));
+        write(out, entries, LAYER_VERSION);
+        out.flush();
+    }
+
+    private static void write(DataOutputStream out, Entries entries, int version) throws IOException {
+        for (int i = 0; i < entries.count(); i++) {
+            Entry entry = entries.source().next();
+            LogState log = entry.log();
+            if (log == null) {
+                putVarint(out, entry.id());
+                putText(out, "");
+            } else {
+                write(out, log, version);
+            }
+        }
     }
 
     private static void write(DataOutputStream out, LogState log, int version) throws IOException {

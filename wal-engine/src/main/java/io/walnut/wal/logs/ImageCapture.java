@@ -1,24 +1,29 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.ImageLayers.Layer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.PrimitiveIterator;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a {@link LogIndex} at one moment, whose image any thread can write while commands are applied. Nothing is copied up
+ * The state of a {@link LogIndex} at one moment, whose image one thread can write while commands are applied. Nothing is copied up
  * front: a log that is about to change, and has not been written yet, is copied first. It must be closed.
  */
 public final class ImageCapture implements AutoCloseable {
     private final LogsById byId;
     private final Image.Header header;
     private final IndexFiles files;
+    private final ImageLayers.Plan plan;
     private final int logs;
     private final long neededLsn;
 
@@ -27,11 +32,15 @@ public final class ImageCapture implements AutoCloseable {
     private long writtenId;
     private boolean closed;
 
-    /** @param files pinned; closing this object releases them */
-    ImageCapture(LogsById byId, Image.Header header, IndexFiles files, long neededLsn) {
+    /**
+     * @param header without the layers
+     * @param files pinned; closing this object releases them
+     */
+    ImageCapture(LogsById byId, Image.Header header, IndexFiles files, ImageLayers.Plan plan, long neededLsn) {
         this.byId = byId;
         this.header = header;
         this.files = files;
+        this.plan = plan;
         this.logs = byId.size();
         this.neededLsn = neededLsn;
     }
@@ -43,39 +52,83 @@ public final class ImageCapture implements AutoCloseable {
 
     /** Returns the names of the index files without which the image is incomplete. */
     public List<String> files() {
-        return files.list.stream().map(file -> file.name).toList();
+        return Stream.concat(
+                        files.list.stream().map(file -> file.name),
+                        plan.all().stream().map(layer -> layer.name))
+                .toList();
     }
 
-    /** Links the {@link #files} into a directory. The caller syncs that directory. */
+    /** Links the {@link #files} into a directory, after writing the one that is new, if any. The caller syncs that directory. */
     public void linkFilesInto(Path directory) throws IOException {
-        for (IndexFile file : files.list) {
+        for (IndexFile file :
+                Stream.concat(files.list.stream(), layers().stream()).toList()) {
             files.directory().linkOut(file, directory);
         }
     }
 
-    /** Writes the image. May be called only once. Does not close the stream. */
+    /** Writes the image, and the new index file if that has not happened yet. May be called only once. Does not close the stream. */
     public void writeTo(OutputStream target) throws IOException {
-        Iterator<LogState> current = byId.inOrder();
-        Image.Source source = new Image.Source() {
-            private @Nullable LogState ahead;
-
-            @Override
-            public LogState next() {
-                while ((ahead == null || ahead.id <= writtenId()) && current.hasNext()) {
-                    ahead = current.next();
-                }
-                LogState copy = take(ahead);
-                // The files may have been listed while their batches were still being dropped from the heap.
-                long _ = copy.moveToFiles(files.endLsn);
-                copy.finishRemovals(files);
-                return copy;
-            }
-        };
+        Image.Header whole = header.withLayers(layers());
+        Image.Entries entries = plan.added() == null ? entries(new LogIds()) : Image.Entries.NONE;
         try {
-            Image.write(target, header, source, logs);
+            byId.layers.imageWritten(Image.write(target, whole, entries));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
+    }
+
+    /** Returns the files of the layers, after writing the new one. */
+    private List<IndexFile> layers() throws IOException {
+        Layer added = plan.added();
+        if (added != null && added.file == null) {
+            Image.Entries entries = entries(added.ids);
+            try {
+                added.file = LayerFile.write(
+                        files.directory(), added.id, entries.count(), out -> Image.writeLayer(out, entries));
+            } catch (UncheckedIOException e) {
+                throw e.getCause();
+            }
+        }
+        return plan.all().stream().map(Layer::written).toList();
+    }
+
+    /** Returns the entries to write. Unless these are all logs, adds their ids to {@code ids}. */
+    private Image.Entries entries(LogIds ids) {
+        if (plan.kept().isEmpty()) {
+            return new Image.Entries(logs, allLogs());
+        }
+        // This may include logs that changed only after the capture. They are written as they were, which does no harm.
+        plan.changed().forEach(ids::addAll);
+        long[] sorted = ids.below(header.nextLogId());
+        PrimitiveIterator.OfLong next = Arrays.stream(sorted).iterator();
+        return new Image.Entries(sorted.length, () -> {
+            long id = next.nextLong();
+            LogState copy = take(id);
+            return new Image.Entry(id, copy == null ? null : settled(copy));
+        });
+    }
+
+    private Image.Source allLogs() {
+        Iterator<LogState> current = byId.inOrder();
+        return new Image.Source() {
+            private @Nullable LogState ahead;
+
+            @Override
+            public Image.Entry next() {
+                while ((ahead == null || ahead.id <= writtenId()) && current.hasNext()) {
+                    ahead = current.next();
+                }
+                LogState copy = takeNext(ahead);
+                return new Image.Entry(copy.id, settled(copy));
+            }
+        };
+    }
+
+    private LogState settled(LogState copy) {
+        // The files may have been listed while their batches were still being dropped from the heap.
+        long _ = copy.moveToFiles(files.endLsn);
+        copy.finishRemovals(files);
+        return copy;
     }
 
     private synchronized long writtenId() {
@@ -83,7 +136,7 @@ public final class ImageCapture implements AutoCloseable {
     }
 
     /** Returns the next log. One that was deleted has been preserved before that, so it is found even if {@code live} is past it. */
-    private synchronized LogState take(@Nullable LogState live) {
+    private synchronized LogState takeNext(@Nullable LogState live) {
         boolean hasLive = live != null && live.id > writtenId && live.id < header.nextLogId();
         Map.Entry<Long, LogState> first = preserved.firstEntry();
         LogState next;
@@ -96,6 +149,17 @@ public final class ImageCapture implements AutoCloseable {
         }
         writtenId = next.id;
         return next;
+    }
+
+    /** Returns a log as it was at the capture, or null if it had been deleted by then. */
+    private synchronized @Nullable LogState take(long id) {
+        if (closed || id <= writtenId) {
+            throw new IllegalStateException("the image has been written or closed already");
+        }
+        writtenId = id;
+        LogState copy = preserved.remove(id);
+        LogState live = byId.get(id);
+        return copy != null || live == null ? copy : live.copy();
     }
 
     /** Called before a log is changed or deleted. One that has been deleted already is preserved or was never captured. */

@@ -27,9 +27,10 @@ import org.jspecify.annotations.Nullable;
 final class ImageReader {
     private ImageReader() {}
 
-    /** Receives the logs of an image. */
+    /** Receives the entries of an image or a layer. */
     interface Taker {
-        void take(LogState log) throws MalformedException;
+        /** @param log null if it has been deleted */
+        void take(long id, @Nullable LogState log) throws MalformedException;
     }
 
     /** Reads an image and passes its logs to {@code logs} one by one. They are valid only if this method returns normally. */
@@ -42,16 +43,13 @@ final class ImageReader {
             if (count < 0) {
                 throw new MalformedException("image: " + count + " logs");
             }
-            long before = 0;
-            for (int i = 0; i < count; i++) {
-                LogState log = readLog(in, version);
-                if (log.id <= before || log.id >= header.nextLogId()) {
-                    throw new MalformedException("image: log id " + log.id + " after " + before + ", the next log gets "
-                            + header.nextLogId());
+            boolean layered = !header.layers().isEmpty();
+            readEntries(in, version, count, header.nextLogId(), (id, log) -> {
+                if (log == null && !layered) {
+                    throw new MalformedException("image: log " + id + " has no name");
                 }
-                before = log.id;
-                logs.take(log);
-            }
+                logs.take(id, log);
+            });
             int computed = in.checksum();
             int stored = in.i32();
             if (computed != stored) {
@@ -63,6 +61,35 @@ final class ImageReader {
             return header;
         } catch (EOFException e) {
             throw new MalformedException("image: truncated");
+        }
+    }
+
+    /** Reads the content of a layer. */
+    static void readLayer(InputStream source, long count, long nextLogId, Taker logs)
+            throws IOException, MalformedException {
+        ImageInput in = new ImageInput(source);
+        try {
+            readEntries(in, Image.LAYER_VERSION, count, nextLogId, logs);
+        } catch (EOFException e) {
+            throw new MalformedException("it ends before its " + count + " entries do");
+        }
+        if (!in.atEnd()) {
+            throw new MalformedException("it has more than " + count + " entries");
+        }
+    }
+
+    private static void readEntries(ImageInput in, int version, long count, long nextLogId, Taker logs)
+            throws IOException, MalformedException {
+        long before = 0;
+        for (long i = 0; i < count; i++) {
+            long id = in.varint();
+            if (id <= before || id >= nextLogId) {
+                throw new MalformedException(
+                        "image: log id " + id + " after " + before + ", the next log gets " + nextLogId);
+            }
+            before = id;
+            byte[] name = in.text();
+            logs.take(id, name.length == 0 ? null : readLog(in, version, id, name));
         }
     }
 
@@ -98,7 +125,8 @@ final class ImageReader {
         long nextLogId = in.i64();
         long lastTimestampMs = in.i64();
         if (version < 4) {
-            return new Header(Math.max(1, version - 1), nextLogId, lastTimestampMs, Rewinds.NONE, List.of(), 0);
+            return new Header(
+                    Math.max(1, version - 1), nextLogId, lastTimestampMs, Rewinds.NONE, List.of(), 0, List.of());
         }
         Rewinds rewinds = readRewinds(in);
         long filedLsn = in.i64();
@@ -118,7 +146,24 @@ final class ImageReader {
             endLsn = file.toLsn;
             files.add(file);
         }
-        return new Header(version - 1, nextLogId, lastTimestampMs, rewinds, files, filedLsn);
+        return new Header(version - 1, nextLogId, lastTimestampMs, rewinds, files, filedLsn, readLayers(in));
+    }
+
+    private static List<IndexFile> readLayers(ImageInput in) throws IOException, MalformedException {
+        int count = in.i32();
+        if (count < 0 || count > ImageLayers.MAX) {
+            throw new MalformedException("image: " + count + " layers, expected at most " + ImageLayers.MAX);
+        }
+        List<IndexFile> layers = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            IndexFile layer = IndexFile.layer(in.i64(), in.i32(), in.i32());
+            if (layer.blocks < 1 || layer.entries < 0) {
+                throw new MalformedException("image: the index file " + layer.name + " of " + layer.blocks
+                        + " blocks and " + layer.entries + " entries");
+            }
+            layers.add(layer);
+        }
+        return layers;
     }
 
     private static Rewinds readRewinds(ImageInput in) throws IOException, MalformedException {
@@ -139,9 +184,8 @@ final class ImageReader {
 
     // The checks below detect damage before the checksum at the end can be verified. An undamaged image passes all of
     // them.
-    private static LogState readLog(ImageInput in, int version) throws IOException, MalformedException {
-        long id = in.varint();
-        byte[] text = in.text();
+    private static LogState readLog(ImageInput in, int version, long id, byte[] text)
+            throws IOException, MalformedException {
         String name = new String(text, StandardCharsets.UTF_8);
         LogState log = new LogState(id, text, in.varint());
         long lastAppend = in.varint();

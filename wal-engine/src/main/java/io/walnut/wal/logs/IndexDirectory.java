@@ -17,6 +17,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntConsumer;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,7 +25,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores index files. Each is stored twice, as {@code NAME} and {@code NAME.copy}, and a block that is damaged in the first is read
- * from the second. Files are opened on demand. Any thread may read; one at a time may change files.
+ * from the second. Files are opened on demand. Any thread may read, and may create a file; one at a time may make other changes.
  */
 final class IndexDirectory implements Closeable {
     /** Descriptors that are kept open. A read in progress may add one. */
@@ -138,6 +139,16 @@ final class IndexDirectory implements Closeable {
         return IntStream.range(0, file.blocks)
                 .allMatch(number -> tryRead(file.name, file, number, block) == null
                         || tryRead(file.name + COPY_SUFFIX, file, number, block) == null);
+    }
+
+    /** Returns the number of whole blocks in a file, or 0 if it does not exist. */
+    int blocksOf(String name) throws IOException {
+        if (!storage.exists(name)) {
+            return 0;
+        }
+        try (StorageFile opened = storage.open(name, false)) {
+            return (int) Math.min(Integer.MAX_VALUE, opened.length() / BLOCK_BYTES);
+        }
     }
 
     private @Nullable String lengthProblem(String name, IndexFile file) {
@@ -326,12 +337,11 @@ final class IndexDirectory implements Closeable {
         }
     }
 
-    /** Deletes all index files, their copies and their temporary files, except those with these names. */
-    void deleteAllBut(Set<String> names) throws IOException {
+    /** Deletes all index files, their copies and their temporary files, except the files and copies that are in use. */
+    void deleteAllBut(Predicate<String> inUse) throws IOException {
         for (String found : storage.list()) {
-            int end = found.indexOf(IndexFile.SUFFIX) + IndexFile.SUFFIX.length();
-            String name = found.substring(0, Math.min(end, found.length()));
-            if (IndexFile.idIn(name) != null && (!names.contains(name) || found.endsWith(TEMPORARY_SUFFIX))) {
+            String name = IndexFile.nameIn(found);
+            if (name != null && (!inUse.test(name) || found.endsWith(TEMPORARY_SUFFIX))) {
                 delete(found);
             }
         }

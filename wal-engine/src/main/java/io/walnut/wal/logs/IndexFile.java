@@ -20,23 +20,25 @@ import org.jspecify.annotations.Nullable;
  *
  * The checksum covers the id of the file (i64), the number of the block (i32) and the rest of the block, so a block of another file
  * or in another place is recognised as damage.
+ *
+ * <p>A {@link LayerFile} has the same blocks, with another content and no range of LSNs.
  */
 final class IndexFile {
     static final int BLOCK_BYTES = 4096;
     static final int HEADER_BYTES = 8;
     static final int CHILD_BYTES = 4 * Long.BYTES + Integer.BYTES;
-    static final String SUFFIX = ".batches";
     static final String COPY_SUFFIX = ".copy";
 
     private static final int VERSION = 1;
     private static final int ROOT = 128;
-    private static final Pattern NAME = Pattern.compile("\\d{20}-\\d{20}-([0-9a-f]{16})\\.batches");
+    private static final Pattern NAME =
+            Pattern.compile("\\d{20}-\\d{20}-([0-9a-f]{16})\\.batches|([0-9a-f]{16})\\.logs");
 
     final long fromLsn;
     final long toLsn; // exclusive
     final long id; // random, because members write different files for the same range
     final int blocks;
-    final long batches;
+    final long entries; // batches, or the logs of a layer
     final String name;
 
     /** About how many of the batches have been removed since. Written by the maintenance only. */
@@ -46,22 +48,44 @@ final class IndexFile {
     volatile byte @Nullable [] root;
 
     IndexFile(long fromLsn, long toLsn, long id, int blocks, long batches) {
+        this(name(fromLsn, toLsn, id), fromLsn, toLsn, id, blocks, batches);
+    }
+
+    private IndexFile(String name, long fromLsn, long toLsn, long id, int blocks, long entries) {
         this.fromLsn = fromLsn;
         this.toLsn = toLsn;
         this.id = id;
         this.blocks = blocks;
-        this.batches = batches;
-        this.name = name(fromLsn, toLsn, id);
+        this.entries = entries;
+        this.name = name;
+    }
+
+    static IndexFile layer(long id, int blocks, long entries) {
+        return new IndexFile(layerName(id), 0, 0, id, blocks, entries);
+    }
+
+    static String layerName(long id) {
+        return String.format(Locale.ROOT, "%016x.logs", id);
     }
 
     static String name(long fromLsn, long toLsn, long id) {
-        return String.format(Locale.ROOT, "%020d-%020d-%016x%s", fromLsn, toLsn, id, SUFFIX);
+        return String.format(Locale.ROOT, "%020d-%020d-%016x.batches", fromLsn, toLsn, id);
     }
 
     /** Returns the id in the name of an index file, or null if this is another name. */
     static @Nullable Long idIn(String name) {
         Matcher parts = NAME.matcher(name);
-        return parts.matches() ? Long.parseUnsignedLong(parts.group(1), 16) : null;
+        return parts.matches() ? Long.parseUnsignedLong(parts.group(isLayer(name) ? 2 : 1), 16) : null;
+    }
+
+    /** Returns the name of the index file to which a file, its copy or a temporary file belongs, or null if there is none. */
+    static @Nullable String nameIn(String name) {
+        Matcher start = NAME.matcher(name);
+        return start.lookingAt() ? start.group() : null;
+    }
+
+    static boolean isLayer(String name) {
+        return name.endsWith(".logs");
     }
 
     long bytes() {
@@ -69,7 +93,7 @@ final class IndexFile {
     }
 
     long liveBatches() {
-        return Math.max(0, batches - deadBatches);
+        return Math.max(0, entries - deadBatches);
     }
 
     /** Fills in the header of a block. */

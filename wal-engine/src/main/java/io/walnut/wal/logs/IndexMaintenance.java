@@ -66,6 +66,7 @@ public final class IndexMaintenance implements Closeable {
     private final Queue<IndexFile> withoutCopy = new ArrayDeque<>();
     private @Nullable IndexMerge merge;
     private @Nullable IndexFileWriter rebuilding;
+    private List<IndexFile> layers = List.of(); // when unused files were last deleted
     private boolean closed;
 
     /** The other indexes that apply the same commands. */
@@ -78,7 +79,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     /**
-     * Gives an index a directory for its files. Must be called before an index that has files is read. Changes nothing in the directory, except
+     * Gives an index a directory for its files. Must be called before an index that has files is read, because it also loads the logs that are in layers. Changes nothing in the directory, except
      * that it links files into it; the first step deletes the index files that are not needed.
      *
      * @param storage stays open when this object is closed. It may also contain other files
@@ -96,13 +97,24 @@ public final class IndexMaintenance implements Closeable {
         this.heapBatches = heapBatches;
         this.wake = wake;
         IndexFiles loaded = index.files();
-        for (IndexFile file : loaded.list) {
-            directory.adopt(file, snapshot);
-            if (!directory.hasCopy(file)) {
-                withoutCopy.add(file);
+        try {
+            for (IndexFile file : allFiles(index)) {
+                directory.adopt(file, snapshot);
+                if (!directory.hasCopy(file)) {
+                    withoutCopy.add(file);
+                }
             }
+            index.attach(new IndexFiles(directory, loaded.list, loaded.endLsn), heapBatches, wake);
+        } catch (IOException | RuntimeException e) {
+            directory.close();
+            throw e;
         }
-        index.attach(new IndexFiles(directory, loaded.list, loaded.endLsn), heapBatches, wake);
+    }
+
+    /** Returns the files of batches, and then the layers. */
+    private static List<IndexFile> allFiles(LogIndex index) {
+        return Stream.concat(index.files().list.stream(), index.byId.layers.files().stream())
+                .toList();
     }
 
     /** Returns whether so many batches are in the heap that the state should be switched to the version that has files. */
@@ -270,9 +282,13 @@ public final class IndexMaintenance implements Closeable {
         if (replaced.removeIf(IndexFiles::retire)) {
             mayDelete = true;
         }
+        if (index.byId.captures.isEmpty() && !layers.equals(index.byId.layers.files())) {
+            layers = index.byId.layers.files();
+            mayDelete = true;
+        }
         if (mayDelete) {
             mayDelete = false;
-            Set<String> names = new HashSet<>(kept);
+            Set<String> names = new HashSet<>();
             index.files().list.forEach(file -> names.add(file.name));
             replaced.forEach(files -> files.list.forEach(file -> names.add(file.name)));
             if (merge != null) {
@@ -282,7 +298,9 @@ public final class IndexMaintenance implements Closeable {
                 names.add(rebuilding.name);
             }
             try {
-                directory.deleteAllBut(names);
+                // A capture may begin or end meanwhile. It is open until its files are kept, so the order of the checks
+                // matters.
+                directory.deleteAllBut(name -> names.contains(name) || index.usesLayer(name) || kept.contains(name));
             } catch (IOException e) {
                 mayDelete = true;
                 throw e;
@@ -353,7 +371,7 @@ public final class IndexMaintenance implements Closeable {
             return false;
         }
         try {
-            if (index.files().list.contains(file) && !directory.hasCopy(file)) {
+            if (allFiles(index).contains(file) && !directory.hasCopy(file)) {
                 directory.copy(file);
             }
         } catch (UncheckedIOException e) {
@@ -367,7 +385,7 @@ public final class IndexMaintenance implements Closeable {
         if (directory.damaged.isEmpty()) {
             return false;
         }
-        Set<IndexFile> current = Set.copyOf(index.files().list);
+        Set<IndexFile> current = Set.copyOf(allFiles(index));
         directory.damaged.retainAll(current);
         lost.retainAll(current);
         for (IndexFile file : directory.damaged) {
@@ -376,17 +394,28 @@ public final class IndexMaintenance implements Closeable {
                     directory.repair(file);
                     repaired.incrementAndGet();
                 } catch (UncheckedIOException e) {
-                    lost.add(file);
-                    LOG.error(
-                            "batches from LSN {} to {} may be unreadable: {}",
-                            file.fromLsn,
-                            file.toLsn,
-                            e.getMessage());
+                    lose(file, e);
                 }
                 return true;
             }
         }
         return false;
+    }
+
+    private void lose(IndexFile file, UncheckedIOException cause) {
+        if (IndexFile.isLayer(file.name)) {
+            index.byId.layers.lose(file);
+            repaired.incrementAndGet();
+            LOG.warn("the next image replaces the index file {}: {}", file.name, cause.getMessage());
+        } else {
+            lost.add(file);
+            LOG.error("batches from LSN {} to {} may be unreadable: {}", file.fromLsn, file.toLsn, cause.getMessage());
+        }
+    }
+
+    /** Returns whether the saved images name a file that can no longer be loaded, and that only a new image replaces. */
+    public boolean needsImage() {
+        return index.byId.layers.hasLost();
     }
 
     /** Repairs all files that are known to be damaged, or adds them to the {@link #lostFiles}, without waiting for a step. */
@@ -514,12 +543,12 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns the names of the current files. */
     public List<String> files() {
-        return index.files().list.stream().map(file -> file.name).toList();
+        return allFiles(index).stream().map(file -> file.name).toList();
     }
 
     /** Returns the disk space of the current files and their copies. */
     public long bytesOnDisk() {
-        return 2 * index.files().list.stream().mapToLong(IndexFile::bytes).sum();
+        return 2 * allFiles(index).stream().mapToLong(IndexFile::bytes).sum();
     }
 
     /** Returns the number of repairs and rebuilds so far. After each, links to the file that were made earlier lead to the damaged one. */
@@ -549,6 +578,11 @@ public final class IndexMaintenance implements Closeable {
      */
     public void verify(String name, IntConsumer pace) {
         try (IndexFiles pinned = index.pinFiles()) {
+            for (IndexFile layer : index.byId.layers.files()) {
+                if (layer.name.equals(name) && !directory.verify(layer, pace)) {
+                    wake.run();
+                }
+            }
             for (IndexFile file : pinned.list) {
                 if (!file.name.equals(name)) {
                     continue;
@@ -567,7 +601,7 @@ public final class IndexMaintenance implements Closeable {
     public static Optional<String> findDamage(LogIndex loaded, Storage storage) throws IOException {
         Optional<String> found = Optional.empty();
         try (var directory = new IndexDirectory(storage, () -> {})) {
-            for (IndexFile file : loaded.files().list) {
+            for (IndexFile file : allFiles(loaded)) {
                 String name = file.name;
                 String problem = directory.check(name, file, _ -> {});
                 if (problem == null && directory.hasCopy(file)) { // a checkpoint has no copies
@@ -586,6 +620,26 @@ public final class IndexMaintenance implements Closeable {
             }
         }
         return found;
+    }
+
+    /** Returns whether this is the name of an index file without which an image cannot be loaded: one of its layers. */
+    public static boolean isLoadedWithImage(String name) {
+        return isFileName(name) && IndexFile.isLayer(name);
+    }
+
+    /** Returns whether each block of a layer is intact in the file or in its copy. */
+    public static boolean isLoadable(String name, Storage storage) throws IOException {
+        long id = Objects.requireNonNull(IndexFile.idIn(name), name);
+        try (var directory = new IndexDirectory(storage, () -> {})) {
+            // Either of the two may have the wrong length. Only the true last block is marked as such.
+            for (String instance : List.of(name, name + IndexFile.COPY_SUFFIX)) {
+                int blocks = directory.blocksOf(instance);
+                if (blocks > 0 && directory.isRepairable(IndexFile.layer(id, blocks, 0))) {
+                    return true;
+                }
+            }
+            return false;
+        }
     }
 
     /** Returns whether this is the name of an index file. The name of a copy is not. */

@@ -39,6 +39,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,6 +78,7 @@ public final class LogIndex {
     private volatile long lastTimestampMs; // as stored; see Rewinds
     private volatile Rewinds rewinds = Rewinds.NONE;
     private volatile int version = 1;
+    private boolean lacksLayers; // from the loading of an image with layers until the maintenance is attached
 
     /** The latest version of the state that this program supports. {@link Command#stateVersion} says what needs it. */
     public static final int VERSION = 3;
@@ -217,7 +219,8 @@ public final class LogIndex {
         }
         LogState log = new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
         setUp.accept(log);
-        put(log);
+        byId.create(log);
+        byName.put(log);
         return done(log);
     }
 
@@ -281,11 +284,6 @@ public final class LogIndex {
         }
         afterRemoval(log, log.compact(compact.compaction(), this::dropped));
         return done(log);
-    }
-
-    private void put(LogState log) {
-        byId.put(log);
-        byName.put(log);
     }
 
     private Result trim(LogState log, long beforeOffset) {
@@ -563,7 +561,7 @@ public final class LogIndex {
 
     /** Returns the number of index files. */
     public int fileCount() {
-        return files.list.size();
+        return files.list.size() + byId.layers.files().size();
     }
 
     /** Returns the number of batches whose locations are in the heap, where each takes about eight bytes. */
@@ -701,39 +699,43 @@ public final class LogIndex {
 
     /** Captures the state for an image, in constant time. Must not run at the same time as {@link #apply}. */
     public synchronized ImageCapture capture() {
+        if (lacksLayers) {
+            throw new IllegalStateException("this index has no directory for its files");
+        }
         IndexFiles pinned = pinFiles();
-        var header = new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn);
-        var capture = new ImageCapture(byId, header, pinned, neededLsn());
+        var header =
+                new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
+        ImageLayers.Plan plan = version >= FILES_VERSION ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
+        var capture = new ImageCapture(byId, header, pinned, plan, neededLsn());
         byId.captures.add(capture);
         return capture;
     }
 
     /** Returns the names of the index files that an image needs. Reads only its beginning, and does not verify its checksum. */
     public static List<String> filesOf(InputStream image) throws IOException, MalformedException {
-        return ImageReader.readHeader(image).files().stream()
+        Image.Header header = ImageReader.readHeader(image);
+        return Stream.concat(header.files().stream(), header.layers().stream())
                 .map(file -> file.name)
                 .toList();
     }
 
     /**
-     * Loads an image that {@link #save} has written. If it names index files, the result needs an {@link IndexMaintenance}.
+     * Loads an image that {@link #save} has written. If it names index files, the result is incomplete until it has an {@link IndexMaintenance}.
      *
      * @throws NewerImageException if the image is intact but has a newer version
      * @throws MalformedException if any byte of the image is wrong or missing
      */
     public static LogIndex load(InputStream source) throws IOException, MalformedException {
         LogIndex index = new LogIndex();
-        Image.Header header = ImageReader.read(source, log -> {
-            if (index.byName.get(log.name()) != null) {
-                throw new MalformedException("image: two logs have the name '" + log.name() + "'");
-            }
-            index.put(log);
-            index.byId.changed.clear();
-            index.needed.update(log);
-            index.batchesInHeap.addAndGet(log.batchesInHeap());
-            index.nextLsn = Math.max(index.nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);
-            index.byId.heap.settle();
+        var inImage = new LogIds();
+        Image.Header header = ImageReader.read(source, (id, log) -> {
+            inImage.add(id);
+            index.restore(log);
         });
+        if (!header.layers().isEmpty()) {
+            index.byId.layers.restore(header.layers(), inImage);
+            index.lacksLayers = true;
+        }
         index.files = new IndexFiles(null, header.files(), header.filedLsn());
         index.version = header.version();
         index.nextLogId = header.nextLogId();
@@ -742,12 +744,39 @@ public final class LogIndex {
         return index;
     }
 
+    private void restore(@Nullable LogState log) throws MalformedException {
+        if (log == null) {
+            return;
+        }
+        if (byName.get(log.name()) != null) {
+            throw new MalformedException("image: two logs have the name '" + log.name() + "'");
+        }
+        long _ = log.moveToFiles(files.endLsn); // a layer may be older than the newest files of batches
+        byId.put(log);
+        byName.put(log);
+        needed.update(log);
+        batchesInHeap.addAndGet(log.batchesInHeap());
+        nextLsn = Math.max(nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);
+        byId.heap.settle();
+    }
+
     // ---- for the maintenance
 
-    void attach(IndexFiles withDirectory, long heapBatches, Runnable wake) {
+    void attach(IndexFiles withDirectory, long heapBatches, Runnable wake) throws IOException {
+        if (lacksLayers) {
+            byId.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
+            lacksLayers = false;
+        }
+        byId.layers.enable(heapBatches);
         replaceFiles(withDirectory);
         wakeMaintenance = wake;
         heapLimit = heapBatches;
+    }
+
+    /** Returns whether the next image, or one that is being written, may name this layer. */
+    synchronized boolean usesLayer(String name) {
+        return byId.layers.uses(name)
+                || byId.captures.stream().anyMatch(capture -> capture.files().contains(name));
     }
 
     IndexFiles files() {

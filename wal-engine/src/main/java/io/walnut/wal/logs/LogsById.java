@@ -27,14 +27,22 @@ final class LogsById {
 
     final HeapMeter heap = new HeapMeter(this);
 
+    final ImageLayers layers = new ImageLayers();
+
     /** The images that are being written. */
     final List<ImageCapture> captures = new CopyOnWriteArrayList<>();
 
     /** The logs that the current command has asked for. Used by the applying thread. */
     final List<LogState> changed = new ArrayList<>();
 
-    void put(LogState log) {
+    /** Adds a log that a command has created. */
+    void create(LogState log) {
         changed.add(log);
+        layers.changed(log.id);
+        put(log);
+    }
+
+    void put(LogState log) {
         heap.beforeChange(log.id);
         pages.computeIfAbsent(page(log.id), _ -> new AtomicReferenceArray<>(PAGE))
                 .set(place(log.id), log);
@@ -63,6 +71,7 @@ final class LogsById {
         if (log != null) {
             preserve(log);
             changed.add(log);
+            layers.changed(id);
             heap.beforeChange(id);
         }
         return log;
@@ -77,6 +86,7 @@ final class LogsById {
 
     /** Changes all logs in a way that does not concern their readers. */
     void changeAll(Consumer<LogState> change) {
+        layers.clear();
         inOrder().forEachRemaining(log -> {
             preserve(log);
             heap.beforeChange(log.id);

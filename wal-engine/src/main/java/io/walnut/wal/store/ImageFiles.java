@@ -8,6 +8,7 @@ import io.walnut.wal.io.Storage;
 import io.walnut.wal.io.StorageFile;
 import io.walnut.wal.io.StorageFullException;
 import io.walnut.wal.logs.ImageCapture;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NewerImageException;
@@ -138,6 +139,12 @@ final class ImageFiles {
                         + ", LSN " + lsn + " and its checksum");
             }
             Loaded loaded = new Loaded(lsn, LogIndex.load(in));
+            for (String indexFile : indexFiles(lsn)) {
+                if (IndexMaintenance.isLoadedWithImage(indexFile) && !IndexMaintenance.isLoadable(indexFile, storage)) {
+                    throw new MalformedException(
+                            "its index file " + indexFile + " is damaged or missing, and so is the copy");
+                }
+            }
             newestBytes = file.length();
             return loaded;
         } catch (NewerImageException e) {
@@ -162,15 +169,21 @@ final class ImageFiles {
     Set<String> indexFiles() throws IOException {
         Set<String> names = new HashSet<>();
         for (long lsn : newestFirst()) {
-            try (StorageFile file = storage.open(name(lsn), false);
-                    InputStream in = new FileInput(file)) {
-                in.skipNBytes(HEADER_BYTES);
-                names.addAll(LogIndex.filesOf(in));
+            try {
+                names.addAll(indexFiles(lsn));
             } catch (MalformedException | EOFException e) {
                 LOG.debug("image {} in {} is damaged", name(lsn), storage.describe(), e);
             }
         }
         return names;
+    }
+
+    private List<String> indexFiles(long lsn) throws IOException, MalformedException {
+        try (StorageFile file = storage.open(name(lsn), false);
+                InputStream in = new FileInput(file)) {
+            in.skipNBytes(HEADER_BYTES);
+            return LogIndex.filesOf(in);
+        }
     }
 
     /** Secures what an image refers to: the commands below an LSN, and its index files. */

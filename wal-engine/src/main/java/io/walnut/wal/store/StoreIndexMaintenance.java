@@ -126,6 +126,11 @@ final class StoreIndexMaintenance implements Closeable {
         }
     }
 
+    /** See {@link IndexMaintenance#needsImage}. */
+    boolean needsImage() {
+        return maintenance.needsImage();
+    }
+
     /** Keeps the files that the saved images name, and those of an image that is about to be saved. */
     void keep(Collection<String> ofNextImage) throws IOException {
         Set<String> names = new HashSet<>(images.indexFiles());

@@ -173,7 +173,7 @@ final class StoreRetention {
     }
 
     private void saveImage() throws IOException {
-        if (applier.checkedLsn() != imageLsn) {
+        if (applier.checkedLsn() != imageLsn || indexFiles.needsImage()) {
             imageLsn = images.write(applier, (nextLsn, image) -> {
                 wal.awaitDurable(nextLsn - 1);
                 indexFiles.keep(image.files());
@@ -192,7 +192,7 @@ final class StoreRetention {
     private void freeSpace() throws IOException {
         trim(); // first, because it may make room for the image
         long applied = applier.appliedLsn();
-        boolean due = applied - imageLsn >= options.imageEvery();
+        boolean due = applied - imageLsn >= options.imageEvery() || indexFiles.needsImage();
         if (!due && wal.bytesBelow(Math.min(index.neededLsn(), applied)) <= images.newestBytes()) {
             return;
         }

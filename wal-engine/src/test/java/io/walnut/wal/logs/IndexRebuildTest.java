@@ -60,6 +60,7 @@ class IndexRebuildTest {
         /** Damages a block in both instances of a file while the index is closed, and returns the name of the file. */
         String lose(int number, int block) throws Exception {
             String name = files.files().get(number);
+            byte[] image = LogIndexModelTest.save(index);
             Map<String, byte[]> contents = new HashMap<>(storage.contents());
             for (String instance : List.of(name, name + IndexFile.COPY_SUFFIX)) {
                 if (block == WHOLE_FILE) {
@@ -68,15 +69,15 @@ class IndexRebuildTest {
                     requireNonNull(contents.get(instance))[block * IndexFile.BLOCK_BYTES + 100]++;
                 }
             }
-            reopen(contents);
+            reopen(image, contents);
             files.verify(name, _ -> {});
             files.repairFromCopies();
             assertThat(files.lostFiles()).contains(name);
             return name;
         }
 
-        void reopen(Map<String, byte[]> contents) throws Exception {
-            index = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(index)));
+        void reopen(byte[] image, Map<String, byte[]> contents) throws Exception {
+            index = LogIndex.load(new ByteArrayInputStream(image));
             storage = FaultyStorage.of(contents);
             files = new IndexMaintenance(index, storage, null, Long.MAX_VALUE, () -> {});
         }
@@ -112,7 +113,7 @@ class IndexRebuildTest {
             maintain();
             assertThat(index.neededLsn()).isEqualTo(model.neededLsn());
             assertThat(storage.list()).hasSize(2 * index.fileCount());
-            reopen(storage.durable());
+            reopen(LogIndexModelTest.save(index), storage.durable());
             assertSame(index);
         }
     }

@@ -187,8 +187,8 @@ class RewindTest {
         assertThat(HexFormat.of().formatHex(image))
                 .isEqualTo("574c4f475304" + "0000000000000002" + "0000000000000009"
                         + "00000001" + "0000000000000009" + "0000000000000005"
-                        + "0000000000000000" + "00000000"
-                        + "00000001" + "0100016109000000000000" + "05a1b707");
+                        + "0000000000000000" + "00000000" + "00000000"
+                        + "00000001" + "0100016109000000000000" + "4efb5a4a");
         for (int bit = 0; bit < image.length * Byte.SIZE; bit++) {
             byte[] damaged = image.clone();
             damaged[bit / Byte.SIZE] ^= (byte) (1 << bit % Byte.SIZE);

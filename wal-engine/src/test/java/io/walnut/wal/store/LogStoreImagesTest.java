@@ -7,6 +7,7 @@ import io.walnut.wal.Batch;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
 import java.io.InputStream;
@@ -108,7 +109,9 @@ class LogStoreImagesTest {
         List<String> expected = List.of();
         List<Path> ofOlderImage = List.of();
         for (int batches : List.of(10, 30)) {
-            ofOlderImage = indexFiles();
+            ofOlderImage = indexFiles().stream()
+                    .filter(file -> file.toString().endsWith(".batches"))
+                    .toList();
             try (LogStore store = LogStore.open(directory, options)) {
                 for (int i = 0; i < batches; i++) {
                     store.append(LogStoreTest.batch("log0", batches + "-" + i));
@@ -131,7 +134,31 @@ class LogStoreImagesTest {
                 store.create("later" + life);
             }
         }
-        assertThat(indexFiles()).containsExactlyElementsOf(namedBy(images().getLast()));
+        assertThat(indexFiles()).containsExactlyInAnyOrderElementsOf(namedBy(images().getLast()));
+    }
+
+    @Test
+    void aStoreOpensFromTheOlderImageIfALayerOfTheNewerOneIsLost() throws Exception {
+        LogStoreOptions options = OPTIONS.withHeapBatches(2);
+        for (int life = 0; life < 2; life++) {
+            try (LogStore store = LogStore.open(directory, options)) {
+                for (int i = 0; i < 5; i++) {
+                    store.append(LogStoreTest.batch("log0", life + "-" + i));
+                    store.create("log-" + life + "-" + i);
+                }
+                store.upkeep();
+            }
+        }
+        Path layer = namedBy(images().getLast()).getLast();
+        assertThat(layer.toString()).endsWith(".logs");
+        assertThat(namedBy(images().getFirst())).doesNotContain(layer);
+        Files.delete(layer);
+        Files.delete(Path.of(layer + ".copy"));
+
+        try (LogStore store = LogStore.open(directory, options)) {
+            assertThat(LogStoreTest.contents(store, "log0")).hasSize(10);
+            assertThat(store.describe("log-1-4")).isPresent();
+        }
     }
 
     private List<Path> namedBy(Path image) throws Exception {
@@ -143,7 +170,7 @@ class LogStoreImagesTest {
 
     private List<Path> indexFiles() throws IOException {
         try (Stream<Path> files = Files.list(directory)) {
-            return files.filter(file -> file.toString().endsWith(".batches"))
+            return files.filter(file -> IndexMaintenance.isFileName(String.valueOf(file.getFileName())))
                     .sorted()
                     .toList();
         }

@@ -21,7 +21,7 @@ enum NodeFiles {
     VOTES("(.*/)?(votes|raft-meta)", 0),
     SNAPSHOTS("(.*/)?image", 0),
     /** Index files and their copies. The links in snapshots lead to the same files. */
-    INDEX("index/[^/]+\\.batches(\\.copy)?", 0),
+    INDEX("index/[^/]+\\.(batches|logs)(\\.copy)?", 0),
     MANIFEST("wal/MANIFEST", 0),
     EVIDENCE("(damaged-.*|wal/.*\\.quarantined)", 0),
     ALL(".*", 0);

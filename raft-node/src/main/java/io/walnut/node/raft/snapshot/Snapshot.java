@@ -14,8 +14,10 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -30,8 +32,8 @@ import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
  * @param costBytes the length of the image file, plus an amount for each link
  */
 record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long costBytes) {
-    /** Making and deleting a link takes about as long as writing so many bytes. */
-    private static final int LINK_BYTES = 4096;
+    /** Checking a link takes about as long as writing this many bytes. */
+    private static final int LINK_BYTES = 512;
 
     static Snapshot of(Path directory, SnapshotImage image) {
         List<FileInfo> files = Stream.concat(Stream.of(SnapshotImage.FILE_NAME), image.files().stream())
@@ -41,19 +43,33 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long cos
         return new Snapshot(directory, image, new FileListSnapshotInfo(files, image.term(), image.index()), cost);
     }
 
-    /** Durably writes a snapshot into an empty directory, and returns its image without the state. */
+    /**
+     * Durably writes a snapshot into a directory, and returns its image without the state.
+     *
+     * @param linked the only files in the directory, which are links to segments of the WAL
+     */
     static SnapshotImage write(
-            Path directory, TermIndex at, ByteBuffer configuration, ReplicatedState.Capture state, Wal wal)
+            Path directory,
+            Set<String> linked,
+            TermIndex at,
+            ByteBuffer configuration,
+            ReplicatedState.Capture state,
+            Wal wal)
             throws IOException {
         long floor = Math.min(at.getIndex(), state.neededLsn());
         List<String> segments = new ArrayList<>();
-        for (Checkpoint.CheckpointSegment segment : checkpoint(wal, directory)) {
+        Set<String> unneeded = new HashSet<>(linked);
+        for (Checkpoint.CheckpointSegment segment : checkpoint(wal, directory, linked)) {
+            String name = segment.path().getFileName().toString();
             if (segment.baseLsn() <= at.getIndex() && segment.endLsn() > floor) {
-                segments.add(segment.path().getFileName().toString());
+                segments.add(name);
+                unneeded.remove(name);
             } else {
-                // The link would keep the disk space of a segment that is about to be trimmed.
-                Files.delete(segment.path());
+                unneeded.add(name);
             }
+        }
+        for (String name : unneeded) {
+            Files.delete(directory.resolve(name)); // the link would keep the disk space of a segment that is trimmed
         }
         SnapshotImage head = new SnapshotImage(
                 at.getTerm(),
@@ -69,8 +85,10 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long cos
     }
 
     /** A copy of a truncated segment ends where the next one begins, so its truncated entries must not hide a hole. */
-    private static List<Checkpoint.CheckpointSegment> checkpoint(Wal wal, Path directory) throws IOException {
-        List<Checkpoint.CheckpointSegment> segments = wal.checkpoint(directory).segments();
+    private static List<Checkpoint.CheckpointSegment> checkpoint(Wal wal, Path directory, Set<String> linked)
+            throws IOException {
+        List<Checkpoint.CheckpointSegment> segments =
+                wal.checkpoint(directory, linked).segments();
         for (int i = 1; i < segments.size(); i++) {
             Checkpoint.CheckpointSegment before = segments.get(i - 1);
             long next = segments.get(i).baseLsn();
@@ -111,7 +129,7 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long cos
         long first = SegmentFile.range(segments().getFirst()).from();
         List<Path> links = new ArrayList<>();
         links.add(link(SnapshotImage.FILE_NAME, target));
-        for (Checkpoint.CheckpointSegment segment : checkpoint(wal, target)) {
+        for (Checkpoint.CheckpointSegment segment : checkpoint(wal, target, Set.of())) {
             if (segment.baseLsn() < first) {
                 links.add(Files.move(
                         segment.path(),

@@ -1,11 +1,15 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.node.raft.storage.SnapshotSource;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
+import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.io.FileChannelStorage;
+import io.walnut.wal.io.Storage;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.File;
@@ -21,6 +25,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -44,8 +49,8 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   snapshots/TERM-INDEX/image        the state ({@link SnapshotImage})
  *   snapshots/TERM-INDEX/*.seg        hard links to the WAL segments that the snapshot needs
- *   snapshots/TERM-INDEX/*.batches    hard links to the index files that the state names
- *   building/                         a snapshot being taken
+ *   snapshots/TERM-INDEX/*.batches    hard links to the index files that the state names; also *.logs
+ *   building/                         a snapshot being taken; in between, links for the next one ({@link ReusedLinks})
  *   incoming/snapshot-REQUEST/...     a snapshot being received; Ratis writes here
  *   received/                         its files while they arrive ({@link SnapshotReceiver})
  *   replaced/                         the old snapshots during an installation
@@ -173,7 +178,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         }
         Files.createDirectories(snapshots);
         restoreReplaced();
-        rescan();
+        rescan(true);
     }
 
     /** Restores the old snapshots after a crash during an installation. They are still valid, and may be the only ones. */
@@ -189,12 +194,16 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         DurableFiles.syncDirectory(group);
     }
 
-    private void rescan() throws IOException {
+    private void rescan(boolean checkFiles) throws IOException {
         List<Snapshot> found = new ArrayList<>();
         List<Path> damaged = new ArrayList<>();
         for (Path directory : subdirectories(snapshots)) {
             try {
-                found.add(Snapshot.of(directory, SnapshotImage.readHeader(directory.resolve(SnapshotImage.FILE_NAME))));
+                SnapshotImage image = SnapshotImage.readHeader(directory.resolve(SnapshotImage.FILE_NAME));
+                if (checkFiles) {
+                    requireLoadable(directory, image);
+                }
+                found.add(Snapshot.of(directory, image));
             } catch (UnsupportedVersionException e) {
                 throw e;
             } catch (IOException e) {
@@ -205,6 +214,27 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         found.sort(Comparator.comparingLong(Snapshot::index).reversed());
         valid = List.copyOf(found);
         unusable = List.copyOf(damaged);
+    }
+
+    /** The state reads its files in its own directory, and takes from the snapshot only those that it lacks. */
+    private void requireLoadable(Path snapshot, SnapshotImage image) throws IOException {
+        Path index = group.resolve(LogsState.DIRECTORY);
+        for (String name : image.files()) {
+            if (IndexMaintenance.isLoadedWithImage(name)
+                    && !isLoadable(name, index)
+                    && (Files.exists(index.resolve(name)) || !isLoadable(name, snapshot))) {
+                throw new WalCorruptException("the index file " + name + " is damaged or missing, and so is its copy");
+            }
+        }
+    }
+
+    private static boolean isLoadable(String name, Path directory) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return false;
+        }
+        try (Storage storage = FileChannelStorage.existing(directory)) {
+            return IndexMaintenance.isLoadable(name, storage);
+        }
     }
 
     /**
@@ -241,12 +271,14 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
             if (replacing) {
                 keepLatest();
             }
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | RuntimeException | Error e) {
             outdated.compareAndSet(false, replacing);
+            try {
+                DurableFiles.deleteTree(building); // the links would keep the space of segments that the log deletes
+            } catch (IOException suppressed) {
+                e.addSuppressed(suppressed);
+            }
             throw e;
-        } finally {
-            // After a failure, the links would keep the disk space of segments that the log may have deleted.
-            DurableFiles.deleteTree(building);
         }
     }
 
@@ -259,7 +291,8 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         valid = valid.stream().filter(old -> !old.directory().equals(target)).toList();
         DurableFiles.deleteTree(target);
         Files.createDirectories(building);
-        SnapshotImage head = Snapshot.write(building, at, configuration, state, wal);
+        Set<String> linked = ReusedLinks.take(building, group.resolve("wal"));
+        SnapshotImage head = Snapshot.write(building, linked, at, configuration, state, wal);
         Files.createDirectories(snapshots);
         Files.move(building, target, StandardCopyOption.ATOMIC_MOVE);
         DurableFiles.syncDirectory(snapshots);
@@ -327,7 +360,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         verified = Files.deleteIfExists(snapshots.resolve(SnapshotReceiver.VERIFIED));
         DurableFiles.syncDirectory(snapshots); // beforeInstall has synced the files
         DurableFiles.syncDirectory(group);
-        rescan();
+        rescan(!verified);
     }
 
     @Override
@@ -354,6 +387,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
             synchronized (this) {
                 discard(replaced);
                 discard(incoming);
+                discard(building);
             }
             takenOver.complete(null);
         } catch (IOException e) {
@@ -444,7 +478,7 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         List<Snapshot> old = valid.stream().skip(keep).toList();
         valid = valid.stream().limit(keep).toList();
         for (Snapshot snapshot : old) {
-            DurableFiles.deleteTree(snapshot.directory());
+            ReusedLinks.keep(snapshot, valid.getFirst(), building);
         }
         if (!valid.isEmpty()) {
             for (Path directory : unusable) {

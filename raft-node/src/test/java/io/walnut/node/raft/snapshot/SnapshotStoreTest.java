@@ -2,6 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.raft.GroupStorage;
 import io.walnut.node.raft.LoopbackCluster;
@@ -75,6 +76,47 @@ class SnapshotStoreTest {
         RecordingState streamed = new RecordingState();
         assertThat(again.loadLatest(streamed)).map(SnapshotImage::index).hasValue(4L);
         assertThat(streamed.commands()).isEqualTo(state.commands());
+    }
+
+    @Test
+    void aSnapshotTakesOverTheLinksOfADeletedOne() throws IOException {
+        Path first = imageOf("2-9", TermIndex.valueOf(2, 9));
+        Path oldest =
+                first.resolveSibling(SnapshotImage.readHeader(first).segments().getFirst());
+        append(10);
+        store.take(TermIndex.valueOf(2, 19), NO_CONFIGURATION, state, wal);
+        store.keepLatest();
+        assertThat(group.resolve("building").toFile().list()).containsExactly(String.valueOf(oldest.getFileName()));
+        Path segment = group.resolve("wal").resolve(oldest.getFileName());
+        assertThat(Files.getAttribute(segment, "unix:nlink")).isEqualTo(3);
+
+        append(10);
+        Path third = imageOf("2-29", TermIndex.valueOf(2, 29));
+        assertThat(Files.getAttribute(segment, "unix:nlink")).isEqualTo(3);
+        assertThat(SnapshotImage.readHeader(third).segments())
+                .hasSize(3)
+                .allMatch(name -> isLinkToWal(third.resolveSibling(name)));
+    }
+
+    @Test
+    void aLinkToAnotherFileIsNotTakenOver() throws IOException {
+        store.take(TermIndex.valueOf(2, 8), NO_CONFIGURATION, state, wal);
+        store.take(TermIndex.valueOf(2, 9), NO_CONFIGURATION, state, wal);
+        store.keepLatest();
+        Path link = group.resolve("building").toFile().listFiles()[0].toPath();
+        Files.delete(link);
+        Files.writeString(link, "another file");
+        Files.writeString(link.resolveSibling("stray"), "");
+
+        append(10);
+        Path image = imageOf("2-19", TermIndex.valueOf(2, 19));
+        assertThat(isLinkToWal(image.resolveSibling(link.getFileName()))).isTrue();
+        assertThat(image.resolveSibling("stray")).doesNotExist();
+    }
+
+    private boolean isLinkToWal(Path link) {
+        return assertDoesNotThrow(
+                () -> Files.isSameFile(link, group.resolve("wal").resolve(link.getFileName())));
     }
 
     @Test

@@ -14,6 +14,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -32,8 +33,8 @@ final class Checkpoints {
     }
 
     /** Notes the segments, which must all be sealed. Part of a change. {@link #forget} must follow. */
-    Linking begin(Path directory) {
-        Linking linking = new Linking(directory);
+    Linking begin(Path directory, Set<String> linked) {
+        Linking linking = new Linking(directory, linked);
         running.add(linking);
         return linking;
     }
@@ -55,6 +56,7 @@ final class Checkpoints {
     /** One checkpoint. */
     final class Linking {
         private final Path directory;
+        private final Set<String> linked; // before this checkpoint
         private final List<Segment> segments = state.segments.all();
         private final long startLsn = state.segments.startLsn();
         private final long endLsn = state.tail.endLsn();
@@ -66,8 +68,9 @@ final class Checkpoints {
         private volatile @Nullable Exception failure;
         private boolean ended; // guarded by this
 
-        private Linking(Path directory) {
+        private Linking(Path directory, Set<String> linked) {
             this.directory = directory;
+            this.linked = linked;
         }
 
         /** Links the remaining files and makes the links durable, or removes them and fails. Called without the mutex. */
@@ -108,7 +111,9 @@ final class Checkpoints {
                     Segment segment = segments.get(at);
                     String name = Segment.name(segment.id());
                     Path target = directory.resolve(name);
-                    state.storage.linkOut(name, target);
+                    if (!linked.contains(name)) {
+                        state.storage.linkOut(name, target);
+                    }
                     links[at] = new CheckpointSegment(target, segment.baseLsn(), segment.endLsn(), segment.fileBytes());
                 }
             } catch (IOException | RuntimeException e) {

@@ -43,6 +43,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
@@ -336,8 +337,8 @@ public final class Engine {
         changes.roll();
     }
 
-    public Checkpoint checkpoint(Path targetDirectory) throws WalException {
-        return transfers.checkpoint(targetDirectory);
+    public Checkpoint checkpoint(Path targetDirectory, Set<String> linked) throws WalException {
+        return transfers.checkpoint(targetDirectory, linked);
     }
 
     public void adopt(List<Path> segmentFiles, long newEndLsn, boolean readFrames) throws WalException {

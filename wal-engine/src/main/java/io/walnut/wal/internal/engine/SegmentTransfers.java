@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /** Links segment files out of the log (a checkpoint) and into it (an adoption). Called without the mutex. */
 final class SegmentTransfers {
@@ -57,14 +58,14 @@ final class SegmentTransfers {
 
     // ---- out
 
-    /** Rolls, and links every segment into a directory. */
-    Checkpoint checkpoint(Path targetDirectory) throws WalException {
+    /** Rolls, and links every segment into a directory, except those with the names in {@code linked}. */
+    Checkpoint checkpoint(Path targetDirectory, Set<String> linked) throws WalException {
         requireFile(targetDirectory);
         var begun = new ArrayList<Checkpoints.Linking>(1);
         try {
             changes.run("a checkpoint", () -> {
                 segments.sealAndList();
-                begun.add(checkpoints.begin(targetDirectory));
+                begun.add(checkpoints.begin(targetDirectory, linked));
             });
             return begun.getFirst().finish();
         } finally {
