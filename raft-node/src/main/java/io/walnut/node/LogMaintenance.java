@@ -51,7 +51,8 @@ final class LogMaintenance implements AutoCloseable {
                 leader::submit,
                 this::expiryTime,
                 config.limits().entryBytes(),
-                producers);
+                producers,
+                config.dataDir());
         StateUpgrade upgrade = new StateUpgrade(group, leader, config.nodeId(), this::neededStateVersion);
         repeatWhileLeader("upgrade the state", upgrade::poll);
         repeatWhileLeader("correct the time of the logs", this::correctTime);

@@ -12,20 +12,27 @@ import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One compaction of a log by key. It only reads; the records are removed by the commands that it submits.
  *
- * <p>Each round remembers the newest offset of each key among the records that are new since the last compaction, as many as fit
- * into memory. It then goes through the log from its start, and removes what they supersede. Records are removed in the order of
- * their offsets, one command after the other, so a delete never goes before the records that it hides, wherever a compaction stops.
- * A record that is superseded stays superseded, so it does no harm if two leaders compact the same log. For one thread.
+ * <p>It remembers the newest offset of each key among the records that are new since the last compaction. It then goes through the
+ * log from its start, and removes what they supersede. If those keys do not fit into memory, it sorts all keys on the disk instead.
+ * If the disk has no space for that either, it works in rounds, each for as many keys as fit, and reads the log once per round.
+ *
+ * <p>Records are removed in the order of their offsets, one command after the other, so a delete never goes before the records that it
+ * hides, wherever a compaction stops. A record that is superseded stays superseded, so it does no harm if two leaders compact the same
+ * log. For one thread.
  */
 final class KeyCompaction {
+    private static final Logger LOG = LoggerFactory.getLogger(KeyCompaction.class);
     private static final long DEFAULT_KEEP_DELETES_MS = Duration.ofHours(24).toMillis();
     private static final long PAGE_BYTES = 1 << 20;
     private static final int KEY_OVERHEAD_BYTES = 136;
@@ -33,10 +40,11 @@ final class KeyCompaction {
     /**
      * The bounds of a compaction.
      *
-     * @param keyBytes memory for the keys of a round
+     * @param keyBytes memory for the keys of a round, and as much again for sorting
      * @param ranges most ranges in one command
+     * @param directory for temporary files
      */
-    record Bounds(long keyBytes, int ranges) {}
+    record Bounds(long keyBytes, int ranges, Path directory) {}
 
     private final PageReader pages;
     private final Consumer<Command> apply;
@@ -72,16 +80,68 @@ final class KeyCompaction {
             return;
         }
         before = span.compaction();
-        do {
-            newest.clear();
-            keyBytes = 0;
-            expiresMs = Compaction.NEVER;
-            long clean =
-                    scan(before.cleanOffset(), span.log().endOffset(), (offset, record, _) -> learn(offset, record));
-            long _ = scan(0, clean, this::judge);
-            before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs);
-            submit();
-        } while (before.cleanOffset() < span.log().endOffset());
+        long end = span.log().endOffset();
+        long records = end - span.log().startOffset() - before.removed().offsets();
+        long clean = learnNewKeys(end);
+        if (clean < end && hasSpaceToSort(records) && compactBySorting(end)) {
+            return;
+        }
+        while (true) {
+            remove(clean, (offset, key) -> newest.getOrDefault(key, offset) > offset);
+            if (clean >= end) {
+                return;
+            }
+            clean = learnNewKeys(end);
+        }
+    }
+
+    /** Remembers the keys that follow the clean part of the log, and returns the offset at which the memory was full. */
+    private long learnNewKeys(long end) throws IOException {
+        newest.clear();
+        keyBytes = 0;
+        return scan(before.cleanOffset(), end, (offset, record, _) -> learn(offset, record));
+    }
+
+    /** Leaves half of the free space to the appends. */
+    private boolean hasSpaceToSort(long records) {
+        return records <= bounds.directory.toFile().getUsableSpace() / 2 / SupersededOffsets.BYTES_PER_RECORD;
+    }
+
+    /** Returns false, and has removed nothing, if the keys could not be sorted. */
+    private boolean compactBySorting(long end) throws IOException {
+        boolean sorted = false;
+        try (var superseded = new SupersededOffsets(bounds.directory, bounds.keyBytes)) {
+            long _ = scan(0, end, (offset, record, _) -> {
+                ByteBuffer key = record.key();
+                if (key != null) {
+                    superseded.add(key, offset);
+                }
+                return true;
+            });
+            superseded.sort();
+            sorted = true;
+            remove(end, (offset, _) -> superseded.contains(offset));
+            return true;
+        } catch (IOException e) {
+            if (sorted || Thread.currentThread().isInterrupted()) {
+                throw e;
+            }
+            LOG.warn(
+                    "cannot sort the keys of the log with the id {}; compacting it in rounds: {}", logId, e.toString());
+            return false;
+        }
+    }
+
+    private interface Superseded {
+        boolean test(long offset, ByteBuffer key) throws IOException;
+    }
+
+    /** Removes the superseded and expired records below an offset, which leaves the log clean up to there. */
+    private void remove(long clean, Superseded superseded) throws IOException {
+        expiresMs = Compaction.NEVER;
+        long _ = scan(0, clean, (offset, record, appendedMs) -> judge(offset, record, appendedMs, superseded));
+        before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs);
+        submit();
     }
 
     private boolean learn(long offset, BatchView record) {
@@ -96,7 +156,7 @@ final class KeyCompaction {
         return true;
     }
 
-    private boolean judge(long offset, BatchView record, long appendedMs) {
+    private boolean judge(long offset, BatchView record, long appendedMs, Superseded superseded) throws IOException {
         long endsMs = Compaction.NEVER;
         if (record.deletes()) {
             endsMs = Compaction.after(appendedMs, keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
@@ -107,7 +167,7 @@ final class KeyCompaction {
         if (unknownKeys && key != null) {
             endsMs = Compaction.NEVER;
         }
-        if (endsMs <= nowMs || (key != null && newest.getOrDefault(key, offset) > offset)) {
+        if (endsMs <= nowMs || (key != null && superseded.test(offset, key))) {
             if (dead.add(offset, offset + 1).size() == bounds.ranges) {
                 submit();
             }
@@ -127,7 +187,7 @@ final class KeyCompaction {
 
     private interface Visitor {
         /** Returns false to stop in front of this record. */
-        boolean visit(long offset, BatchView record, long appendedMs);
+        boolean visit(long offset, BatchView record, long appendedMs) throws IOException;
     }
 
     /** Visits the records that are left between two offsets, and returns the offset at which it stopped. */

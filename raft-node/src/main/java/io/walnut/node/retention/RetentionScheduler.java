@@ -6,6 +6,7 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -60,6 +61,7 @@ public final class RetentionScheduler implements AutoCloseable {
      * @param submit its future fails unless the command was applied and accepted
      * @param clock the time by which records expire
      * @param entryBytes largest command
+     * @param directory for the temporary files of compactions
      */
     public RetentionScheduler(
             PageReader pages,
@@ -67,13 +69,15 @@ public final class RetentionScheduler implements AutoCloseable {
             Function<Command, CompletableFuture<?>> submit,
             InstantSource clock,
             int entryBytes,
-            ProducerExpiry producers) {
+            ProducerExpiry producers,
+            Path directory) {
         this.pages = pages;
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
         this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
-        this.bounds = new KeyCompaction.Bounds(Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES));
+        this.bounds = new KeyCompaction.Bounds(
+                Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES), directory);
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);

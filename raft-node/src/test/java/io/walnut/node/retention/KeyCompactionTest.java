@@ -18,6 +18,8 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.record.BatchView;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -30,15 +32,23 @@ import java.util.stream.LongStream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Compactions and pages of one log, compared with a list of everything that was appended. */
 class KeyCompactionTest {
     private static final long KEEP_DELETES_MS = 50;
 
+    @TempDir
+    static Path directory;
+
     private static final class Log {
         final LogIndex index = new LogIndex();
         final List<ByteBuffer> commands = new ArrayList<>();
-        final PageReader pages = new PageReader(() -> index, lsn -> commands.get((int) lsn));
+        int entriesRead;
+        final PageReader pages = new PageReader(() -> index, lsn -> {
+            entriesRead++;
+            return commands.get((int) lsn);
+        });
         final List<Record> records = new ArrayList<>();
         final List<Long> times = new ArrayList<>();
         long now = 1_000;
@@ -194,7 +204,11 @@ class KeyCompactionTest {
                 log.apply(new Command.Trim("log", 1, random.nextInt(log.records.size() + 1)));
             }
             boolean whole = log.compact(
-                    new KeyCompaction.Bounds(random.nextInt(1, 2_000), random.nextInt(1, 5)), random.nextInt(10));
+                    new KeyCompaction.Bounds(
+                            random.nextInt(1, 2_000),
+                            random.nextInt(1, 5),
+                            random.nextBoolean() ? directory : directory.resolve("no space")),
+                    random.nextInt(10));
             List<Long> left = log.read(log.info().startOffset(), random.nextInt(1, 1_000), null);
             assertThat(left).containsAll(log.survivors());
             Map<ByteString, Long> table = new HashMap<>();
@@ -217,10 +231,44 @@ class KeyCompactionTest {
     }
 
     @Test
+    void aLogIsReadAboutTwiceHoweverManyKeysItHas() throws IOException {
+        Log log = new Log();
+        var random = new Random(1);
+        Map<Integer, Long> newest = new HashMap<>();
+        for (int batch = 0; batch < 200; batch++) {
+            List<Record> records = new ArrayList<>();
+            for (int i = 0; i < 200; i++) {
+                int key = random.nextInt(30_000);
+                newest.put(key, 200L * batch + i);
+                records.add(keyed(key));
+            }
+            log.append(records, 0);
+        }
+
+        assertThat(log.compact(new KeyCompaction.Bounds(100_000, 1_000, directory), 100))
+                .isTrue();
+
+        assertThat(log.entriesRead).as("in rounds, it would be read 30 times").isBetween(2 * 200, 3 * 200);
+        assertThat(log.read(0, 1 << 20, null))
+                .isEqualTo(newest.values().stream().sorted().toList());
+        assertThat(directory).isEmptyDirectory();
+    }
+
+    @Test
+    void aFileInPlaceOfTheTemporaryDirectoryOnlyMakesACompactionSlower(@TempDir Path other) throws IOException {
+        Log log = new Log();
+        log.append(IntStream.range(0, 100).mapToObj(i -> keyed(i % 50)).toList(), 0);
+        var bounds = new KeyCompaction.Bounds(1_000, 100, Files.createFile(other.resolve("file")));
+        assertThat(log.compact(bounds, 100)).isTrue();
+        assertThat(log.read(0, 1 << 20, null)).isEqualTo(log.survivors());
+    }
+
+    @Test
     void aBatchWithVeryManyGapsIsSpreadOverPages() throws IOException {
         Log log = new Log();
         log.append(IntStream.range(0, 30_000).mapToObj(i -> keyed(i / 2)).toList(), 0);
-        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100_000), 100)).isTrue();
+        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100_000, directory), 100))
+                .isTrue();
         assertThat(log.read(0, 1 << 20, null)).hasSize(15_000);
         assertThat(log.read(0, 1 << 20, _ -> false)).isEmpty();
     }
@@ -228,7 +276,7 @@ class KeyCompactionTest {
     @Test
     void theWalIsNoLongerNeededForSupersededBatchesAndADeleteGoesInTime() throws IOException {
         Log log = new Log();
-        var bounds = new KeyCompaction.Bounds(1 << 20, 100);
+        var bounds = new KeyCompaction.Bounds(1 << 20, 100, directory);
         log.append(List.of(keyed(1)), 0);
         log.append(List.of(keyed(1).toBuilder().clearValue().setDelete(true).build()), 0);
         assertThat(log.compact(bounds, 1)).isTrue();
@@ -265,7 +313,8 @@ class KeyCompactionTest {
                 0);
         log.append(List.of(keyed(1).toBuilder().clearValue().setDelete(true).build()), 0);
         log.now += KEEP_DELETES_MS;
-        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100), 1)).isTrue();
+        assertThat(log.compact(new KeyCompaction.Bounds(1 << 20, 100, directory), 1))
+                .isTrue();
         assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L);
     }
 }
