@@ -15,7 +15,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.BeforeEach;
@@ -134,7 +136,9 @@ class LogStoreImagesTest {
                 store.create("later" + life);
             }
         }
-        assertThat(indexFiles()).containsExactlyInAnyOrderElementsOf(namedBy(images().getLast()));
+        Set<Path> named = new HashSet<>(namedBy(images().getFirst()));
+        named.addAll(namedBy(images().getLast()));
+        assertThat(indexFiles()).containsExactlyInAnyOrderElementsOf(named);
     }
 
     @Test
