@@ -2,7 +2,12 @@ package io.walnut.client;
 
 import java.util.concurrent.CompletionStage;
 
-/** Starts a span for each batch that a client appends, except for those of {@code appendAll}. See {@link OpenTelemetryTracer}. */
+/**
+ * Starts a span for each batch that a client appends, except for those of {@code appendAll}. See {@link OpenTelemetryTracer}.
+ *
+ * <p>This is an interface of our own, because a type of OpenTelemetry in the signatures of {@code Walnut.Builder} would break
+ * reflection on that class in programs that do not have the library.
+ */
 @FunctionalInterface
 public interface AppendTracer {
     /**

@@ -4,7 +4,16 @@ import java.net.URI;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Decides which appends are traced, and exports their spans (ADR 34). Thread-safe, and never blocks except in {@link #close}. */
+/**
+ * Decides which appends are traced, and exports their spans. Thread-safe, and never blocks except in {@link #close}.
+ *
+ * <p>Each batch has its own trace context, because appends share streams that live for hours: a context in the metadata of the
+ * call would give one span for millions of batches. Contexts go to the followers beside the entry and are never stored, so the
+ * format on disk does not depend on tracing. The leader forgets a context when its entry is committed, so a follower that catches
+ * up later reports no span.
+ *
+ * <p>Nodes sample by rate and not by ratio. One setting then suits any load, and no client can make a node trace everything.
+ */
 public interface Tracing extends AutoCloseable {
     /** Most traces that one request to a follower continues. */
     int MAX_PARENTS = 64;

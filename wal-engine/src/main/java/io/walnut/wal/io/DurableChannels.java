@@ -26,7 +26,12 @@ import org.slf4j.LoggerFactory;
  *
  * <p>When Linux fails to write back a page, it reports the error once per open file description, to whichever caller syncs
  * first. If two writes shared a channel, the successful one could get the error and the failed one could be reported as
- * durable. With a channel for each write both get the error, which is one report too many but harmless (ADR 17).
+ * durable. With a channel for each write both get the error, which is one report too many but harmless.
+ *
+ * <p>{@code SharedFailureTest} shows the problem: with one shared descriptor, 983 of 3,000 writes through the page cache were
+ * reported as durable although they could not reach the disk (ext4, Linux 6.18), and with a descriptor each, none was. If no more
+ * descriptors can be opened, a write waits for that of another write. For the same reason, syncs use a channel that an interrupt
+ * does not close: a reopened file does not report the error.
  */
 final class DurableChannels {
     private static final Logger LOG = LoggerFactory.getLogger(DurableChannels.class);

@@ -24,6 +24,8 @@ import java.util.BitSet;
  * start of the log; otherwise an older record before the range would reappear.
  *
  * <p>The result depends only on the records and the given time. For one thread.
+ *
+ * <p>Remembering the keys themselves would need unbounded memory, and sorting them would need a second file.
  */
 public final class SurvivorsByKey {
     private static final int SLOTS_PER_KEY = 2; // so that at most half of the slots are used

@@ -17,6 +17,12 @@ import org.slf4j.LoggerFactory;
  * <p>The JVM ignores a cache of another JDK. But before 25.0.4 it does not check the jars, and runs the classes in the cache even
  * if the jars have been replaced (JDK-8377932). So the checksums of the jars are stored beside the cache, and the cache is used
  * only while they match. {@code bin/walnut} makes the same check, which is why they are the output of {@code cksum}.
+ *
+ * <p>Sizes and modification times would be cheaper to compare, but a rebuilt jar can keep both. The launcher sorts the class
+ * path, because a JVM that checks the jars requires the same order.
+ *
+ * <p>A native image would start faster still, but would give up JFR, agents, and the same JVM in tests and production. Fewer
+ * dependencies would help little, because most of the classes belong to Ratis, gRPC and the JDK.
  */
 final class AotCache {
     private static final Logger LOG = LoggerFactory.getLogger(AotCache.class);

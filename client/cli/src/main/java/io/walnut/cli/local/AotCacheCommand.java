@@ -14,7 +14,12 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code walnut aot-cache}: creates the cache described at {@link AotCache}, by running a cluster for a short time. */
+/**
+ * {@code walnut aot-cache}: creates the cache described at {@link AotCache}, by running a cluster for a short time.
+ *
+ * <p>The recording comes from one of three nodes, because a single node neither holds elections nor replicates. That node
+ * recovers from a crash, follows and then leads, so the cache covers a restart and both roles.
+ */
 @Command(
         name = "aot-cache",
         mixinStandardHelpOptions = true,

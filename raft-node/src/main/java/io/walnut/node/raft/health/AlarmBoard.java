@@ -15,7 +15,18 @@ import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** This member's copy of the cluster's alarms. The leader changes its own and sends it to the others (ADR 33). Thread-safe. */
+/**
+ * This member's copy of the cluster's alarms. The leader changes its own and sends it to the others. Thread-safe.
+ *
+ * <p>Alarms are replicated outside the log, because they matter most when the log cannot commit, and on full disks their entries
+ * would use the space that a trim needs. Each member reports its health and a hash of its copy in its answers to heartbeats. The
+ * leader sends the whole list to each member whose hash differs. It also sends the list to a member that does not answer
+ * heartbeats, which then reports its health in a reply that a hanging disk cannot block. A new leader continues from its own
+ * copy, so an alarm keeps its start time and stays cleared.
+ *
+ * <p>The list is in memory only. After a restart of all members, alarms are raised again with new times, including those that
+ * were cleared. A change in the last second before a leader fails can also be lost.
+ */
 public final class AlarmBoard {
     private static final Logger LOG = LoggerFactory.getLogger(AlarmBoard.class);
 

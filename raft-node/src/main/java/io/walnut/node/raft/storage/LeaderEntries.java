@@ -19,6 +19,13 @@ import org.slf4j.LoggerFactory;
 /**
  * Appends a leader's entries to the log of a follower, unless the leader has been deposed since Ratis checked the request ({@link
  * LeaderRequest}). If the disk is full, the follower refuses the entries as if they had not arrived, and the leader sends them again.
+ *
+ * <p>Entries are appended only if the previous entry is still the one that the leader named, which is checked under the log's
+ * write lock. The log is truncated only under the division's lock, and only for a leader whose term is still current. Entries are
+ * acknowledged only if the term is still the leader's after they have become visible: a later vote takes them into account, and
+ * an earlier vote has raised the term.
+ *
+ * <p>Appending under the division's lock would be simpler, but would stop heartbeats and votes whenever the WAL pushes back.
  */
 final class LeaderEntries {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderEntries.class);

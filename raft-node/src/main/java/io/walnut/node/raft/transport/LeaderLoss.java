@@ -21,7 +21,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Starts an election without waiting for the timeout when the leader's process has ended: its connection breaks, and its port
  * refuses a new one. A leader that only pauses, or whose machine does not answer, is left to the timeout. The followers take turns
- * in the candidates of their ids, so that they do not split the vote. A follower that still hears the leader refuses the pre-vote.
+ * in the order of their ids, so that they do not split the vote. A follower that still hears the leader refuses the pre-vote.
+ *
+ * <p>A shorter wait for a silent leader would turn every pause into an election.
  */
 final class LeaderLoss {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderLoss.class);

@@ -22,7 +22,10 @@ import org.apache.ratis.util.MemoizedSupplier;
  * <p>{@code ServerState.log} is a memoized supplier, which Ratis first calls right after {@code StateMachine.initialize}.
  * {@link #install} is the last step of that method. It opens our log and stores it as the supplier's value.
  * The {@link Applier} is installed in the same way. This uses three private fields of Ratis. If another version does not have them,
- * {@link #check} makes the start fail with a message that names them. See ADR 2.
+ * {@link #check} makes the start fail with a message that names them.
+ *
+ * <p>The alternatives were to maintain a patched Ratis, to rewrite its byte code at startup, or to keep Ratis's log for the
+ * headers and put the WAL behind {@code DataApi}. The last would need two logs and two syncs.
  */
 public final class RaftLogSeam {
     private RaftLogSeam() {}

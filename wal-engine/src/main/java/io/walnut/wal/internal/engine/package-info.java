@@ -13,6 +13,11 @@
  *
  * Imports the other internal packages, the storage interface, and the options, values and exceptions of the API, but not
  * {@code Wal}.
+ *
+ * <p>The package is large because splitting it would make the mutex and its state public. The options, values and exceptions are
+ * released API and cannot move down, so this package and {@code io.walnut.wal} depend on each other. Merging the two would remove
+ * that cycle, but would mix about 50 internal classes into the API. {@code ServiceLoader} would only hide the cycle, and would
+ * make the library harder to shade.
  */
 @NullMarked
 package io.walnut.wal.internal.engine;
