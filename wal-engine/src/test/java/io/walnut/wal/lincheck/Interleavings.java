@@ -17,6 +17,10 @@ import org.jetbrains.lincheck.util.LoggingLevel;
 /**
  * Options for Lincheck. Each test has its own small scenarios, because the model checker goes from few thread switches to many
  * and stops after a fixed number of interleavings. {@code -Dwalnut.lincheck=N} adds N random scenarios.
+ *
+ * <p>Do not use {@link #briefly} for tails: with 200 interleavings, Lincheck misses an LSN that is published before its group is
+ * written. Only the random scenarios find a lost wake-up in the append queue. The model checker assumes sequentially consistent
+ * memory, so the stress tests with real threads are needed as well.
  */
 final class Interleavings {
     private static final int AT_RANDOM = Integer.getInteger("walnut.lincheck", 0);
