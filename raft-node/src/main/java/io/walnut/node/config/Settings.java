@@ -38,7 +38,7 @@ final class Settings {
             "cluster.join",
             "never",
             Settings::join,
-            "when an empty node waits for an existing cluster instead of founding one: never, unlisted or always");
+            "when an empty node waits for an existing cluster instead of bootstrapping one: never, unlisted or always");
     static final Setting<Boolean> OVERRIDE_ADDRESSES = new Setting<>(
             "cluster.override-addresses",
             "false",

@@ -26,21 +26,21 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     private final RaftServer.Division division;
     private final WalnutStateMachine stateMachine;
     private final GroupStorage storage;
-    private final FreeSpaceMonitor room;
+    private final FreeSpaceMonitor disk;
     private final SnapshotStore store;
 
-    /** Index up to which {@link #makeRoom} last purged the log, or -1. */
-    private volatile long madeRoomUpTo = -1;
+    /** Index up to which {@link #freeSpace} last purged the log, or -1. */
+    private volatile long freedUpTo = -1;
 
     GroupSnapshots(
             RaftServer.Division division,
             WalnutStateMachine stateMachine,
             GroupStorage storage,
-            FreeSpaceMonitor room) {
+            FreeSpaceMonitor disk) {
         this.division = division;
         this.stateMachine = stateMachine;
         this.storage = storage;
-        this.room = room;
+        this.disk = disk;
         this.store = storage.snapshots();
     }
 
@@ -132,7 +132,7 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
      * that would spare a member a snapshot after a short absence.
      */
     @Override
-    public void makeRoom() throws IOException {
+    public void freeSpace() throws IOException {
         LOG.info("node={} takes a snapshot to free space", division.getId());
         store.keepLatest();
         // Entries from the first needed one on stay on the disk anyway, and may spare a member a snapshot.
@@ -141,13 +141,13 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
         if (division.getRaftLog() instanceof WalRaftLog log) {
             log.purgeAllBefore(index);
         }
-        madeRoomUpTo = index;
+        freedUpTo = index;
     }
 
     @Override
-    public void finishMakingRoom() {
-        if (madeRoomUpTo >= 0 && division.getRaftLog() instanceof WalRaftLog log) {
-            log.purgeAllBefore(madeRoomUpTo);
+    public void finishFreeingSpace() {
+        if (freedUpTo >= 0 && division.getRaftLog() instanceof WalRaftLog log) {
+            log.purgeAllBefore(freedUpTo);
         }
     }
 
@@ -167,8 +167,8 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     }
 
     @Override
-    public boolean isShortOfRoom() {
-        return room.problem().isPresent();
+    public boolean isShortOfSpace() {
+        return disk.problem().isPresent();
     }
 
     @Override

@@ -85,7 +85,7 @@ class RaftGroupNodeTest {
             cluster.state("n1").needOnlyFrom(Long.MAX_VALUE);
             cluster.submit("the trim");
 
-            cluster.node("n1").snapshots().makeRoom();
+            cluster.node("n1").snapshots().freeSpace();
 
             await("segments are gone", () -> segmentFiles(cluster.groupDirectory("n1")) <= 4);
             cluster.submit("after");

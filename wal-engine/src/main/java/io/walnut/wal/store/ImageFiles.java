@@ -196,7 +196,7 @@ final class ImageFiles {
      * it, are deleted only after that. Commands are applied meanwhile.
      *
      * @param dependencies called before the image gets its name, so that it has no commands that the WAL can still lose
-     * @throws WalStorageFullException if there is no room for it; the existing images are kept
+     * @throws WalStorageFullException if the disk has no space for it; the existing images are kept
      */
     long write(StoreApplier applier, Dependencies dependencies) throws WalException {
         String what = "save an image of the named logs in " + storage.describe() + "; the existing images are kept: ";
@@ -207,7 +207,7 @@ final class ImageFiles {
             throw e;
         } catch (StorageFullException e) {
             deleteTemporary(e);
-            throw new WalStorageFullException("no room to " + what + e.getMessage(), e);
+            throw new WalStorageFullException("no disk space to " + what + e.getMessage(), e);
         } catch (IOException e) {
             deleteTemporary(e);
             throw new WalIoException("cannot " + what + e, e);

@@ -12,7 +12,7 @@ final class DiskVerdicts {
     /** Five segments of the default size. */
     private static final long MIN_FREE_BYTES = 320L << 20;
 
-    private static final long LITTLE_ROOM_BYTES = 2L << 30;
+    private static final long LOW_SPACE_BYTES = 2L << 30;
     private static final long LOW_BYTES_PER_SECOND = 50L << 20;
     private static final long IMPLAUSIBLE_SYNC_US = 20;
     private static final long SLOW_TAIL_US = 10_000;
@@ -64,7 +64,7 @@ final class DiskVerdicts {
             return found.fail("a node needs " + size(MIN_FREE_BYTES)
                     + " before its first record; free some space or enlarge the disk");
         }
-        return freeBytes < Math.max(LITTLE_ROOM_BYTES, totalBytes / 10)
+        return freeBytes < Math.max(LOW_SPACE_BYTES, totalBytes / 10)
                 ? found.warn("little is left; plan twice the size of the records that you keep")
                 : found;
     }

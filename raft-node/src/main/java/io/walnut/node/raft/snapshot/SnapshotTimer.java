@@ -9,7 +9,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Decides when this member takes a snapshot: when enough bytes have been applied or enough time has passed since the last one.
  * Because only a snapshot frees space, it also takes one when trims have left much to free, or anything while the disk is short
- * of room.
+ * of space.
  * A snapshot of very many logs or segments is expensive, so it then waits until that is small beside what has been applied.
  * After each failure it waits longer. One thread calls {@link #check} about every second.
  */
@@ -18,10 +18,10 @@ public final class SnapshotTimer {
     private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
 
     /** The minimum time between two snapshots that free space. Each of them starts a new segment. */
-    private static final Duration BETWEEN_FOR_ROOM = Duration.ofSeconds(5);
+    private static final Duration URGENT_INTERVAL = Duration.ofSeconds(5);
 
-    /** The same while the disk has room. */
-    private static final Duration BETWEEN_FOR_SPACE = Duration.ofSeconds(30);
+    /** The same while the disk has enough space. */
+    private static final Duration FREE_INTERVAL = Duration.ofSeconds(30);
 
     /** If a snapshot writes N times as much as this, the intervals are N times as long. */
     private static final long CHEAP_BYTES = 16 << 20;
@@ -37,7 +37,7 @@ public final class SnapshotTimer {
          */
         long neededLsn();
 
-        boolean isShortOfRoom();
+        boolean isShortOfSpace();
 
         /** See {@link SnapshotStore#costBytes}. */
         default long snapshotCostBytes() {
@@ -56,10 +56,10 @@ public final class SnapshotTimer {
         void takeSnapshot() throws IOException;
 
         /** Takes a snapshot, and then frees all disk space that the member no longer needs. */
-        void makeRoom() throws IOException;
+        void freeSpace() throws IOException;
 
-        /** Frees what the last {@link #makeRoom} had to keep, as far as possible now. Takes no snapshot. */
-        void finishMakingRoom();
+        /** Frees what the last {@link #freeSpace} had to keep, as far as possible now. Takes no snapshot. */
+        void finishFreeingSpace();
     }
 
     private final String name;
@@ -93,28 +93,28 @@ public final class SnapshotTimer {
         Duration since = Duration.ofNanos(nanoClock.getAsLong() - lastNanos);
         long cost = member.snapshotCostBytes();
         long factor = Math.max(1, cost / CHEAP_BYTES);
-        boolean forRoom = (canFreeSpace && since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.isShortOfRoom())
-                || (since.compareTo(BETWEEN_FOR_SPACE.multipliedBy(factor)) >= 0 && member.hasMuchToFree());
-        boolean due = forRoom
-                || (since.compareTo(BETWEEN_FOR_ROOM) >= 0 && member.hasOutdatedSnapshots())
+        boolean toFreeSpace = (canFreeSpace && since.compareTo(URGENT_INTERVAL) >= 0 && member.isShortOfSpace())
+                || (since.compareTo(FREE_INTERVAL.multipliedBy(factor)) >= 0 && member.hasMuchToFree());
+        boolean due = toFreeSpace
+                || (since.compareTo(URGENT_INTERVAL) >= 0 && member.hasOutdatedSnapshots())
                 || (bytes >= everyBytes && (factor == 1 || bytes >= 4 * cost))
                 || (bytes > 0 && since.dividedBy(factor).compareTo(every) >= 0);
         if (!due || since.compareTo(waitAfterFailure) < 0) {
-            if (member.isShortOfRoom()) {
-                member.finishMakingRoom();
+            if (member.isShortOfSpace()) {
+                member.finishFreeingSpace();
             }
             return;
         }
         try {
-            if (forRoom) {
+            if (toFreeSpace) {
                 canFreeSpace = false;
-                member.makeRoom();
+                member.freeSpace();
             } else {
                 member.takeSnapshot();
             }
             waitAfterFailure = Duration.ZERO;
         } catch (IOException | RuntimeException e) {
-            canFreeSpace |= forRoom;
+            canFreeSpace |= toFreeSpace;
             waitAfterFailure = waitAfterFailure.isZero() ? Duration.ofSeconds(5) : waitAfterFailure.multipliedBy(2);
             waitAfterFailure = waitAfterFailure.compareTo(LONGEST_WAIT) > 0 ? LONGEST_WAIT : waitAfterFailure;
             LOG.warn("node={} cannot take a snapshot; retrying in {} s", name, waitAfterFailure.toSeconds(), e);

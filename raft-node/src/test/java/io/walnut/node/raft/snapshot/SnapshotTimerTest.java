@@ -14,10 +14,10 @@ class SnapshotTimerTest {
     private static final class FakeMember implements SnapshotTimer.Member {
         long bytes = 1;
         long needed;
-        boolean shortOfRoom;
+        boolean shortOfSpace;
         boolean failing;
         int snapshots;
-        int roomMade;
+        int timesFreed;
         int finished;
         boolean muchToFree;
 
@@ -37,8 +37,8 @@ class SnapshotTimerTest {
         }
 
         @Override
-        public boolean isShortOfRoom() {
-            return shortOfRoom;
+        public boolean isShortOfSpace() {
+            return shortOfSpace;
         }
 
         @Override
@@ -47,15 +47,15 @@ class SnapshotTimerTest {
         }
 
         @Override
-        public void finishMakingRoom() {
+        public void finishFreeingSpace() {
             finished++;
         }
 
         @Override
-        public void makeRoom() throws IOException {
-            roomMade++;
+        public void freeSpace() throws IOException {
+            timesFreed++;
             if (failing) {
-                throw new IOException("no room (planted)");
+                throw new IOException("no space (planted)");
             }
         }
     }
@@ -68,30 +68,30 @@ class SnapshotTimerTest {
     }
 
     @Test
-    void aTrimIsLeftToTheUsualTimeWhileThereIsRoom() {
+    void aTrimIsLeftToTheUsualTimeWhileThereIsSpace() {
         member.needed = 100;
         checkEverySecond(60);
-        assertThat(member.roomMade).isZero();
+        assertThat(member.timesFreed).isZero();
         assertThat(member.snapshots).isZero();
         checkEverySecond(600);
         assertThat(member.snapshots).isOne();
     }
 
     @Test
-    void aTrimOnAFullDiskGivesRoomBackSoonAndOnce() {
-        member.shortOfRoom = true;
+    void aTrimOnAFullDiskFreesSpaceSoonAndOnce() {
+        member.shortOfSpace = true;
         checkEverySecond(60);
-        assertThat(member.roomMade).as("what was trimmed before the start").isOne();
+        assertThat(member.timesFreed).as("what was trimmed before the start").isOne();
         member.needed = 100;
         checkEverySecond(5);
-        assertThat(member.roomMade).isEqualTo(2);
+        assertThat(member.timesFreed).isEqualTo(2);
         int finished = member.finished;
         checkEverySecond(500);
-        assertThat(member.roomMade).as("nothing more to give back").isEqualTo(2);
+        assertThat(member.timesFreed).as("nothing more to give back").isEqualTo(2);
         assertThat(member.finished).as("but what had to be kept").isGreaterThan(finished + 400);
         member.needed = Long.MAX_VALUE;
         checkEverySecond(5);
-        assertThat(member.roomMade).isEqualTo(3);
+        assertThat(member.timesFreed).isEqualTo(3);
     }
 
     @Test
@@ -101,42 +101,42 @@ class SnapshotTimerTest {
         checkEverySecond(10);
         member.needed = 500; // a new record
         checkEverySecond(10);
-        member.shortOfRoom = true;
+        member.shortOfSpace = true;
         checkEverySecond(5);
-        assertThat(member.roomMade).isOne();
+        assertThat(member.timesFreed).isOne();
     }
 
     @Test
     void aFailureIsTriedAgainMoreAndMoreRarely() {
-        member.shortOfRoom = true;
+        member.shortOfSpace = true;
         member.failing = true;
         member.needed = 100;
         checkEverySecond(600);
-        assertThat(member.roomMade).isBetween(5, 9);
+        assertThat(member.timesFreed).isBetween(5, 9);
         member.failing = false;
         checkEverySecond(300);
-        int made = member.roomMade;
+        int made = member.timesFreed;
         checkEverySecond(300);
-        assertThat(member.roomMade).isEqualTo(made);
+        assertThat(member.timesFreed).isEqualTo(made);
     }
 
     @Test
     void oneTrimAfterAnotherDoesNotMakeASnapshotEach() {
-        member.shortOfRoom = true;
+        member.shortOfSpace = true;
         for (int i = 0; i < 60; i++) {
             member.needed++;
             checkEverySecond(1);
         }
-        assertThat(member.roomMade).isEqualTo(12);
+        assertThat(member.timesFreed).isEqualTo(12);
     }
 
     @Test
     void whatRetentionHasLeftIsFreedEvenIfNothingMoreIsAppended() {
         member.bytes = 0;
         checkEverySecond(1_000);
-        assertThat(member.roomMade).isZero();
+        assertThat(member.timesFreed).isZero();
         member.muchToFree = true;
         checkEverySecond(30);
-        assertThat(member.roomMade).isOne();
+        assertThat(member.timesFreed).isOne();
     }
 }

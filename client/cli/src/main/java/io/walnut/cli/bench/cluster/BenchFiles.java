@@ -35,7 +35,7 @@ final class BenchFiles {
     }
 
     /** @param smaller how to ask for a run that needs less disk space */
-    static void requireRoom(Path directory, long neededBytes, String smaller) throws IOException {
+    static void requireSpace(Path directory, long neededBytes, String smaller) throws IOException {
         long free = Files.getFileStore(directory).getUsableSpace();
         if (free < neededBytes) {
             throw new IOException(directory.toRealPath() + " has " + Figure.text(free / 1e9)

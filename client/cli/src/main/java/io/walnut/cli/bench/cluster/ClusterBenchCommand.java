@@ -205,7 +205,7 @@ public final class ClusterBenchCommand implements Callable<Integer> {
             BenchFiles.requireWritable(command, "--html", html);
             Plot.requireDrawing("--html", command);
         }
-        BenchFiles.requireRoom(directory, plan.neededBytes(), "a shorter --window");
+        BenchFiles.requireSpace(directory, plan.neededBytes(), "a shorter --window");
     }
 
     private ParameterException wrong(String message) {

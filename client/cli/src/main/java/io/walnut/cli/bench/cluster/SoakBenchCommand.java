@@ -136,7 +136,7 @@ public final class SoakBenchCommand implements Callable<Integer> {
             BenchFiles.requireWritable(command, "--json", json);
         }
         Plot plot = plotFile == null ? null : Plot.into(plotFile, command);
-        BenchFiles.requireRoom(directory, plan.neededBytes(), "lower --stops");
+        BenchFiles.requireSpace(directory, plan.neededBytes(), "lower --stops");
         if (!Files.isExecutable(NodeProbe.JCMD)) {
             throw new IOException(
                     "this Java has no " + NodeProbe.JCMD + ", which measures the node's heap; set JAVA_HOME to a JDK");
