@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.walnut.client.FakeCluster.Fault;
 import io.walnut.client.AppendPipeline.AfterFailure;
+import io.walnut.client.FakeCluster.Fault;
 import io.walnut.protocol.v1.EncodedBatch;
 import java.time.Duration;
 import java.util.List;
