@@ -61,7 +61,7 @@ class OperatorCommandsTest {
                 new PrintStream(text, true, UTF_8),
                 false,
                 (endpoints, deadline) -> {
-                    Walnut.Builder unused = Walnut.builder().endpoints(endpoints);
+                    var _ = Walnut.builder().endpoints(endpoints);
                     asked = endpoints;
                     return cluster.client().deadline(deadline);
                 },

@@ -264,12 +264,12 @@ public abstract sealed class ServiceException extends Exception {
         return of(Code.UNAVAILABLE, message);
     }
 
-    /** @param state why the node cannot answer, as the predicate of a sentence about it */
+    /** Returns the error of a node that cannot answer. {@code state} says why, as in "is stopping". */
     public static ServiceException askAnotherNode(String nodeId, String state) {
         return unavailable("node " + nodeId + " " + state + "; ask another one");
     }
 
-    /** @param message for the caller, from the port that has recorded the refusal */
+    /** Returns the error for a refused caller. The port that has recorded the refusal supplies the message. */
     public static ServiceException accessRefused(AccessRefusedException reason, String message) {
         Code code = reason.who().isPresent() ? Code.PERMISSION_DENIED : Code.UNAUTHENTICATED;
         return of(reason.isTemporary() ? Code.UNAVAILABLE : code, message);

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class AppendMessagesTest {
     @Test
+    @SuppressWarnings("ByteBufferBackingArray") // only its identity matters
     void theRecordsOfAParsedRequestAreNotCopied() throws Exception {
         EncodedBatch sent = Batches.of("one", "two");
         byte[] wire =

@@ -29,7 +29,7 @@ final class ImageReader {
 
     /** Receives the entries of an image or a layer. */
     interface Taker {
-        /** @param log null if it has been deleted */
+        /** Takes a log, or null if the log with this id has been deleted. */
         void take(long id, @Nullable LogState log) throws MalformedException;
     }
 

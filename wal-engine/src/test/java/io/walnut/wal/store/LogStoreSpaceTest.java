@@ -146,7 +146,7 @@ class LogStoreSpaceTest {
             for (int i = 0; i < 2; i++) {
                 assertThatThrownBy(store::upkeep)
                         .isInstanceOf(WalStorageFullException.class)
-                        .hasMessageContaining("no room");
+                        .hasMessageContaining("no disk space");
                 assertThat(storage.contents()).as("what was written of it").doesNotContainKey("index.tmp");
             }
             assertThat(store.walStats().startLsn()).isZero();

@@ -103,7 +103,7 @@ public final class Contexts {
     }
 
     private static String checked(String endpoints) {
-        Walnut.Builder unused = Walnut.builder().endpoints(endpoints);
+        var _ = Walnut.builder().endpoints(endpoints);
         return endpoints.replaceAll("\\s", "");
     }
 
@@ -175,7 +175,7 @@ public final class Contexts {
     }
 
     public void use(String name) {
-        String unused = endpoints(name);
+        String _ = endpoints(name);
         put(CURRENT, name);
     }
 
@@ -184,7 +184,7 @@ public final class Contexts {
     }
 
     public void remove(String name) {
-        String unused = endpoints(name);
+        String _ = endpoints(name);
         lines.removeIf(line -> line.name.equals(name) || line.name.startsWith(name + ":"));
         if (current().equals(Optional.of(name))) {
             useNone();
