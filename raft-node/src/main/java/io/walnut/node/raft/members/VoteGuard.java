@@ -295,9 +295,11 @@ final class VoteGuard implements PeerCall.Interceptor, Roster {
             }
             case UNCONFIRMED_LEADER -> {
                 lostEntries.forfeitVote();
+                PeerCall later = call.copy();
                 yield Roster.confirm(view.division(), call.from())
                         .thenComposeAsync(
-                                _ -> accept(call, next).thenApply(MessageLite.class::cast), Thread::startVirtualThread);
+                                _ -> accept(later, next).thenApply(MessageLite.class::cast),
+                                Thread::startVirtualThread);
             }
             default -> throw unexpected(rule);
         };
