@@ -203,6 +203,7 @@ final class PlantedBugs {
                 bug("index-file-deleted-too-early", suite("wal-engine", "io.walnut.wal.store.LogStoreImagesTest")),
                 bug("index-checksum-ignored", FaultClass.BIT_ROT_METADATA, indexFiles),
                 bug("image-misses-a-preserved-log", indexFiles),
+                bug("image-misses-a-changed-log", suite("wal-engine", "io.walnut.wal.logs.ImageLayersTest")),
                 bug("failed-sync-ignored", SYNC_ERROR, failedSyncs),
                 bug("failed-sync-retried", SYNC_ERROR, failedSyncs),
                 bug("durable-out-of-order", POWER_CUT_ONE, crashes),

@@ -57,7 +57,8 @@ public final class IndexBench {
         for (int log = 1; log <= logs; log++) {
             apply(new Command.Create(0, "log-" + log));
         }
-        System.out.println("batches heap_mb files disk_mb capture_ms image_kb image_ms load_ms read_us batches_per_s");
+        System.out.println(
+                "batches heap_mb files disk_mb capture_ms image_kb image_ms next_ms load_ms read_us batches_per_s");
         // Each stop is one command short of a flush, where the heap and the image are largest.
         for (long stop = 1_000_000; stop <= total; stop *= 10) {
             long begin = cpuNanos();
@@ -78,7 +79,7 @@ public final class IndexBench {
             double loadMs = median(5, () -> reload(image));
             System.out.printf(
                     Locale.ROOT,
-                    "%d %.1f %d %.0f %.3f %d %.0f %.0f %.1f %.0f%n",
+                    "%d %.1f %d %.0f %.3f %d %.0f %.1f %.0f %.1f %.0f%n",
                     stop,
                     heapMb,
                     index.fileCount(),
@@ -86,6 +87,7 @@ public final class IndexBench {
                     captureMs,
                     Files.size(image) / 1000,
                     imageMs,
+                    nextImageMillis(),
                     loadMs,
                     readMicros(),
                     rate);
@@ -110,6 +112,18 @@ public final class IndexBench {
             apply(new Command.Append(1_800_000_000_000L + lsn, items));
             while (maintenance.step(Long.MAX_VALUE)) {}
         }
+    }
+
+    /** Returns the time of an image after 1,000 random logs have changed, as the mean of 100 images. */
+    private double nextImageMillis() throws IOException {
+        double millis = 0;
+        for (int image = 0; image < 100; image++) {
+            random.longs(1_000, 1, logs + 1).forEach(id -> apply(new Command.Trim("log-" + id, id, 0)));
+            long begin = cpuNanos();
+            index.save(OutputStream.nullOutputStream());
+            millis += millisSince(begin);
+        }
+        return millis / 100;
     }
 
     private void reload(Path image) throws Exception {
