@@ -31,6 +31,10 @@ import org.slf4j.LoggerFactory;
  * added, without a gap. Later records may have been appended; {@link #resolve} settles whether they were.
  *
  * <p>An appender is thread-safe. Always close it: otherwise records may be lost, and failures go unnoticed.
+ *
+ * <p>If an appender fails with an unknown outcome and is not resolved, the outcome becomes final when the next appender that the same
+ * client opens on that log gets its first acknowledgement. If several appenders have failed, each new one does this for one of them,
+ * beginning with the latest.
  */
 public final class Appender implements AutoCloseable {
     private static final int SMALLEST_BUFFER_BYTES = 256;

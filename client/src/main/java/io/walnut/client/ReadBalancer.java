@@ -17,6 +17,11 @@ import org.jspecify.annotations.Nullable;
  * Spreads readers over the voters that are up and have caught up. It learns which these are from a poll: a status request to every
  * known node, in the background, at most once a second and only while readers ask. A reader never waits for a poll. Without a
  * recent one, it uses the node of the {@link Router}. Thread-safe.
+ *
+ * <p>A member is skipped if it is not ready, lags behind, runs another version, or has a slow or damaged disk. One that fails, or does
+ * not begin to answer a read within 200 ms, is avoided for 30 s. A poll counts as recent for 10 s. Reads with a token or a bound on
+ * staleness are not spread, because another member could show fewer records than the previous read. Tails do not move back to a member
+ * that has restarted; only new readers use it.
  */
 final class ReadBalancer {
     private static final long POLL_EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);

@@ -15,6 +15,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The files are in PEM format. A client uses changed files within a second. While they are unreadable or do not fit together,
  * as in the middle of a renewal, it keeps what it read last.
+ *
+ * <p>The client checks no revocation lists. Open streams keep their credentials when the files change.
+ *
+ * <p>On systems with musl, such as Alpine Linux, the client selects the JDK's TLS by setting the system property
+ * {@code io.grpc.netty.shaded.io.netty.handler.ssl.noOpenSsl} to true, unless it is already set. This affects all users of {@code grpc-netty-shaded}
+ * in the JVM. If one of them starts before the client, set the property on the command line.
  */
 public final class Tls {
     final @Nullable Path authorities;

@@ -52,6 +52,7 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Asynchronous variants.</b> A method whose name ends in {@code Async} does the same as the one without the suffix. Its
  * future fails with the exception that the other method throws, but never with {@code Interrupted}. Apart from {@code appendAsync},
  * which needs no thread, 64 such calls run at a time, in any order. Others wait for their turn for up to one more deadline.
+ * If 100,000 are already waiting, a call fails with {@link WalnutException.Overloaded}.
  *
  * <p><b>Closing.</b> After {@link #close}, every other method throws {@link IllegalStateException}.
  */

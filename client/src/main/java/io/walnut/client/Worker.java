@@ -29,6 +29,9 @@ import org.slf4j.LoggerFactory;
  * <p>Each worker leases the group's cursor in an even share of the logs. It stores the results of its handler together with the
  * move of the cursor, so each record has its results appended exactly once. The handler itself can see a record again after a
  * failure. When a worker dies, the others take over its logs once its leases have expired. Thread-safe.
+ *
+ * <p>Workers extend their leases and rebalance in rounds, three times per lease. A call of the handler gets fewer records than the
+ * maximum if they reach 1 MiB.
  */
 public final class Worker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Worker.class);

@@ -15,6 +15,14 @@ import java.util.function.Supplier;
 /**
  * The options of a log. Start from {@link #defaults()}.
  *
+ * <p>Each sealed segment has a cost, whether it is open or not: about 250 bytes of heap, 45 µs when the log is opened (a few disk reads
+ * if its header and footer are not cached), one hard link in a checkpoint, and 32 bytes in the manifest. The manifest is rewritten at
+ * each roll and trim, and appends wait for that unless a full segment caused the roll. On a two-core virtual machine, reading a cached
+ * record took about 2 µs from a mapped segment and 15 µs from a closed one.
+ *
+ * <p>If writes bypass the page cache, the last 1 MiB is still served from memory while a reader follows the end. If they do not, new
+ * segments are reserved instead of filled with zeros (on Linux, with native access), and the backend is always the portable one.
+ *
  * @param segmentBytes size of a segment file; a multiple of 4096
  * @param segmentAge age at which a segment with records is sealed, whether the log is idle or not; zero for no limit
  * @param durability when an append returns

@@ -13,6 +13,9 @@ import java.util.concurrent.TimeUnit;
 /**
  * Enforces the quotas of clients and logs, and the node's rate for catch-up reads. A request that is only a little early waits, which
  * slows a stream down without making its client send anything twice; others are refused. The methods block. Thread-safe.
+ *
+ * <p>A client or log can save up one second of its quota. A larger batch is accepted too, and delays later requests accordingly. Quotas
+ * are checked before the conditions of an append.
  */
 final class Quotas {
     private static final long LONGEST_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);

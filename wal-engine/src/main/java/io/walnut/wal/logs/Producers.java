@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * refused as out of sequence, so they are never appended twice. Only the first batch of an epoch looks like that of a new
  * producer. It is refused if it says where its producer began and {@link #mayHaveForgotten} holds. No clock takes part in that
  * decision, so forgetting a producer too early cannot cause a duplicate.
+ *
+ * <p>A batch that a resolve has reported as not appended is still refused after its producer is forgotten. Once a log has had more than
+ * 10,000 producers, it may also refuse the retry of a new producer's first batch.
  */
 final class Producers {
     /** Maximum number of producers that a log remembers. Beyond that, it forgets the one that was used least recently. */

@@ -36,6 +36,10 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>If a call fails with a {@link WalException}, the change may have been made nevertheless: open the store again and check.
  * {@link #details} and {@link #offsetAt} may read index files, and throw {@link java.io.UncheckedIOException} if that fails.
  * After {@link #close}, changes and waiting reads throw {@link IllegalStateException}.
+ *
+ * <p>An idle log takes less than 200 bytes of memory besides its name. The store keeps two images of its index in case one is damaged,
+ * so freeing a segment takes two rounds of upkeep. Upkeep also moves the index of batches into files, and sets the time of the logs back
+ * if they are more than a minute ahead of the clock.
  */
 public final class LogStore implements AutoCloseable {
     /** The tag of all WAL records of a store; each holds a command. */
