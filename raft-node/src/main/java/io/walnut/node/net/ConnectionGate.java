@@ -14,6 +14,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * Adds TLS to the connections of one port, and enforces their limits. A connection starts unauthenticated, with tight limits on time
  * and memory. The port's protocol admits it once the other end has authenticated. Thread-safe.
+ *
+ * <p>Besides the limits in docs/operate/security.md, these apply:
+ *
+ * <ul>
+ *   <li>An unauthenticated connection may send about 64 KiB apart from refused calls. A refused call counts as a further refusal for
+ *       every 32 to 64 KiB.
+ *   <li>A connection whose caller has lost its token or all permissions has 10 s to present a valid token.
+ *   <li>TLS handshakes get one thread for every two cores at each port.
+ *   <li>A gRPC request may have 16 KiB of headers, and each open call counts as 4 KiB of memory. A connection is closed if it cancels
+ *       50,000 calls in 10 s.
+ * </ul>
  */
 public final class ConnectionGate implements AutoCloseable {
     public static final int MAX_UNAUTHENTICATED = 1024;

@@ -10,7 +10,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Compares the access file of this node with those of the other members, by their fingerprints. Thread-safe. */
+/**
+ * Compares the access file of this node with those of the other members, by their fingerprints. Thread-safe.
+ *
+ * <p>The comparison runs every three seconds while there is a leader. Layout, order and comments do not affect a fingerprint, and for
+ * keys from a URL it covers only the URL.
+ */
 public final class AccessCopies {
     private static final Logger LOG = LoggerFactory.getLogger(AccessCopies.class);
     /** The fingerprint of a node without an access file. */

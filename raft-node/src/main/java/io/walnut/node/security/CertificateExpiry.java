@@ -5,7 +5,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
 
-/** The end of the validity of a certificate in the node's files, and how to report it. */
+/**
+ * The end of the validity of a certificate in the node's files, and how to report it.
+ *
+ * <p>A trusted CA that did not issue the node's chain causes only a daily warning, and stays trusted after it has expired. If a CA is
+ * listed twice with the same name and key, the later expiry applies.
+ */
 record CertificateExpiry(X509Certificate certificate, Use use) {
     private static final Duration NOTICE = Duration.ofDays(7);
 

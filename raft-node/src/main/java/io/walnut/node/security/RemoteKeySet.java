@@ -33,6 +33,10 @@ import org.slf4j.LoggerFactory;
  * The keys that an issuer of JWTs publishes at an HTTPS URL. They are fetched in the background, and the last good set stays in
  * force while that fails. No method waits for the network; Nimbus's own key source does, in the thread that verifies a token.
  * Thread-safe.
+ *
+ * <p>A fetch sends no credentials, and gives up after 10 s or if the response exceeds 1 MiB. A failed fetch is repeated every 30 s. A
+ * call whose token names an unknown key is answered with {@code UNAVAILABLE} until a fetch has succeeded, and is refused if the key is still
+ * unknown then.
  */
 final class RemoteKeySet {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteKeySet.class);

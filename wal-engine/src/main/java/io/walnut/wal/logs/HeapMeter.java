@@ -11,6 +11,16 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The sizes assume compressed references, which the JVM uses for heaps below 32 GiB. {@code HeapUsageTest} compares them with
  * the real heap.
+ *
+ * <p>On JDK 25, with names of 16 characters (each further character adds one byte):
+ *
+ * <ul>
+ *   <li>a log takes 155 B while it is empty, and 265 B with a batch and a producer. Its first setting, cursor or writer epoch adds up
+ *       to 220 B;
+ *   <li>a cursor takes 145 B, or 200 B while it is leased;
+ *   <li>a producer takes 240 B, plus 45 B for each further batch up to 32, and much less in an idle log with up to 16 producers;
+ *   <li>a compacted range takes 16 B, and a batch that is not in an index file yet 8 B.
+ * </ul>
  */
 final class HeapMeter {
     private static final int LOG_BYTES = 120;

@@ -12,6 +12,8 @@ import java.util.UUID;
 /**
  * Keeps a prune from deleting blocks that a running backup relies on. Each side first writes a lock and then looks for one of the
  * other kind, so at least one of them sees the other. A lock holds the time of its last renewal. Thread-safe.
+ *
+ * <p>A lock is the object {@code locks/create-UUID} or {@code locks/prune-UUID}, and its time is in milliseconds since the epoch.
  */
 final class ArchiveLock implements AutoCloseable {
     static final String CREATE = "create";

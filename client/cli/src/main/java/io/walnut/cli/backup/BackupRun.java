@@ -23,7 +23,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Makes one backup. A file that no recent backup has is copied to a temporary directory, verified there, and then stored. */
+/**
+ * Makes one backup. A file that no recent backup has is copied to a temporary directory, verified there, and then stored.
+ *
+ * <p>An interrupted run leaves no backup. The blocks that it has stored are reused by the next backup, or removed by a prune once the
+ * location has a complete backup.
+ */
 final class BackupRun implements AutoCloseable {
     /** How many backups are searched for known files. */
     private static final int RECENT = 8;

@@ -43,7 +43,12 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
-/** Stores objects in a bucket. Connects to its one endpoint and nowhere else: credentials come from variables or files. */
+/**
+ * Stores objects in a bucket. Connects to its one endpoint and nowhere else: credentials come from variables or files.
+ *
+ * <p>A request is tried up to five times after connection failures and temporary errors. The region and the endpoint can also come from
+ * files.
+ */
 final class S3Location implements Location {
     private static final Pattern FORM = Pattern.compile("s3://([a-z0-9][a-z0-9.-]+)((?:/[\\w-][\\w.-]*)*)/?");
     private static final Pattern CODE = Pattern.compile("<Code>(\\w+)</Code>");

@@ -22,6 +22,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Copies the live entries of mostly dead segments into new ones, and joins small segments. Entries keep their indexes and bytes.
  * Each call does a bounded amount of work. For one thread.
+ *
+ * <p>Entries that a member still lacks are kept, unless they are more than 4,096 entries old. That member then gets a snapshot.
  */
 public final class Cleaner {
     private static final Logger LOG = LoggerFactory.getLogger(Cleaner.class);

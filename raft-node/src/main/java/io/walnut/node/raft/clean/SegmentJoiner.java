@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A run is joined once it has sixteen times the entries of its largest segment, so an entry is copied once for each sixteenfold
  * growth of its file. Entries are counted instead of bytes, because a tiny file consists mostly of its header and padding.
+ *
+ * <p>A quiet cluster produces up to 144 small files a day. In the simulation of three quiet years in {@code SegmentJoinerTest}, 157,680
+ * segments ended up as 22 files, and an entry was copied 3.9 times on average.
  */
 final class SegmentJoiner {
     /** A file is small below this fraction of a full segment. */

@@ -17,6 +17,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p>One thread calls {@link #poll}, which blocks for as long as the file system hangs. Any thread may call the other methods,
  * which never block.
+ *
+ * <p>Trimming or removing logs frees space within about ten seconds on a full disk, and within a minute otherwise. A leader that is
+ * sending a snapshot keeps the later segments until the follower has caught up, or has made no progress for ten minutes. An idle node
+ * notices a hanging disk after about 3 s if the query for free space hangs too, and otherwise at its next write.
  */
 public final class FreeSpaceMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(FreeSpaceMonitor.class);

@@ -23,6 +23,9 @@ import java.util.stream.LongStream;
  * Finds live entries that a repair has left out of a segment, on this member or on the one that sent it a snapshot. Checksums do not
  * show them. A sealed segment never changes and a dead batch never comes back, so a segment that has passed need not be checked
  * again. The file {@code checked-gaps} lists those segments, so that a start checks only new ones. Not thread-safe.
+ *
+ * <p>Segments with gaps are checked when they are new, in every scrub, and after a snapshot is installed. In the last case, the node
+ * serves no backup and sends no snapshot until the check has finished.
  */
 final class GapCheck {
     private static final String FILE_NAME = "checked-gaps";

@@ -27,6 +27,13 @@ import org.slf4j.LoggerFactory;
  * Verifies the index files. A file that cannot be repaired from its copy is rebuilt from the other members.
  * A request is an {@link
  * IndexPage.Request} followed by the id of the history, and the answer is an {@link IndexPage}. Not thread-safe.
+ *
+ * <p>A page has up to 16,384 batches. A member refuses a request if it holds another history, has not applied the range, or cannot read
+ * the batches at that position; the next member is then asked. The answering member may already have trimmed some batches. The new file
+ * is therefore used only after this member has applied as many entries, and only if it leaves no hole in the live offsets of any log.
+ *
+ * <p>While a file is lost, the node neither cleans nor repairs the segments whose live entries it cannot determine. If the file is
+ * missing, or a trim or compaction has removed some of its batches, the node may be unable to take snapshots.
  */
 final class IndexRepair {
     /** The name of the request, with its version. */

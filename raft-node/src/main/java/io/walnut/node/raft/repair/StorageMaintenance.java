@@ -18,7 +18,36 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a member's files intact and small: scrubs them, repairs them from the other members, and runs the cleaner. Thread-safe. */
+/**
+ * Keeps a member's files intact and small: scrubs them, repairs them from the other members, and runs the cleaner. Thread-safe.
+ *
+ * <p>A start verifies the manifest, each segment's header and footer, the offset tables of the last million entries, the snapshot's
+ * image, and all entries after the snapshot. The response to damage depends on where it is:
+ *
+ * <ul>
+ *   <li>Applied entries: the member fetches those that are still needed, and retries at least every 30 s. It votes again when it has
+ *       them, or after one attempt if a snapshot covers them.
+ *   <li>Unapplied entries: it fetches them, and neither votes nor applies a later entry until then. If they were never committed, or
+ *       the leader has them only in a snapshot, it drops its log from there on, and votes again when it has caught up.
+ *   <li>The last entries of the log, at a start: it fetches them, or drops them if an election has begun since the last readable entry.
+ *   <li>A segment's header, table or footer: it copies the entries to a new file. The manifest is rebuilt from the segments.
+ *   <li>A snapshot's image: it takes a new snapshot. At a start, it uses the previous snapshot or the copy in {@code spare/}.
+ *   <li>So much that the files no longer form a log: it moves its log and snapshots to a directory whose name begins with {@code damaged-},
+ *       and gets everything from the leader.
+ * </ul>
+ *
+ * <p>Repair has these limits:
+ *
+ * <ul>
+ *   <li>If no running member has applied an entry or has a good copy of it, the offsets of later records are unknown. There is then no
+ *       leader until another member returns.
+ *   <li>A member that could not apply a damaged entry cannot lead, and Raft does not let it vote for a member with a shorter log. This
+ *       can also leave a majority without a leader.
+ *   <li>If a member does not know that its copy of an entry is committed, the copy is trusted only if the file {@code terms} of some member
+ *       confirms its term. Otherwise the copy is kept but not used, and the entry stays damaged.
+ *   <li>A node that first finds damage while applying an entry exits, and repairs the entry at its next start.
+ * </ul>
+ */
 public final class StorageMaintenance {
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
     private static final int MAX_PLACES = 1_000;

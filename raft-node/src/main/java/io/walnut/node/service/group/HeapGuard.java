@@ -20,6 +20,8 @@ import java.util.function.Supplier;
 /**
  * Refuses, at the leader, the commands for which the heap of a member has no space. Every member holds the same state, so the
  * smallest limit counts. A member that is down still counts, because it must load the state when it returns. Thread-safe.
+ *
+ * <p>The leader applies the smallest limit of all members that it has heard from since it started, even if that member is now down.
  */
 public final class HeapGuard {
     private final Supplier<LogIndex> index;
