@@ -13,9 +13,9 @@ import org.slf4j.LoggerFactory;
  * redirects and from the members that the cluster lists. Thread-safe. It logs only outside its monitor, because logging can
  * block, which would pin a virtual thread before Java 24.
  *
- * <p>Retries are 10 to 400 ms apart. A port that accepts connections but sends nothing counts as a wrong port ({@code INVALID_ARGUMENT}) after
- * about five seconds. If the client has been connected to a node before, it assumes that the node hangs, and reports {@code UNAVAILABLE}
- * instead.
+ * <p>Retries are 10 to 400 ms apart. A port that accepts connections but sends nothing counts as a wrong port
+ * ({@code INVALID_ARGUMENT}) after about five seconds. If the client has been connected to a node before, it assumes that the node
+ * hangs, and reports {@code UNAVAILABLE} instead.
  */
 final class Router {
     private static final Logger LOG = LoggerFactory.getLogger(Walnut.class);

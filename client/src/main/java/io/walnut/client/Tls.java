@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The client checks no revocation lists. Open streams keep their credentials when the files change.
  *
  * <p>On systems with musl, such as Alpine Linux, the client selects the JDK's TLS by setting the system property
- * {@code io.grpc.netty.shaded.io.netty.handler.ssl.noOpenSsl} to true, unless it is already set. This affects all users of {@code grpc-netty-shaded}
- * in the JVM. If one of them starts before the client, set the property on the command line.
+ * {@code io.grpc.netty.shaded.io.netty.handler.ssl.noOpenSsl} to true, unless it is already set. This affects all users of
+ * {@code grpc-netty-shaded} in the JVM. If one of them starts before the client, set the property on the command line.
  */
 public final class Tls {
     final @Nullable Path authorities;

@@ -28,9 +28,9 @@ import java.util.Optional;
  * for each message between nodes whether it is delayed, lost or duplicated. Clients use connections, so they see loss as delay,
  * and nothing twice.
  *
- * <p>The sender of a lost heartbeat, vote or read request waits until its deadline. The sender of a lost entry or snapshot chunk notices
- * the loss when a later message gets through. Entries and heartbeats can overtake each other and arrive twice, which cannot happen on a
- * real connection.
+ * <p>The sender of a lost heartbeat, vote or read request waits until its deadline. The sender of a lost entry or snapshot chunk
+ * notices the loss when a later message gets through. Entries and heartbeats can overtake each other and arrive twice, which cannot
+ * happen on a real connection.
  */
 public final class SimCluster implements AutoCloseable {
     /** How long a cluster may take to be ready, or to elect a leader. */

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  *           |check|queue|sync-------|       |commit|apply|
  *                       |replicate----------|
  * </pre>
+ *
+ * <p>A follower reports no span for an entry that it receives after the commit.
  */
 public final class TracedAppend {
     private static final ScopedValue<TracedAppend> CURRENT = ScopedValue.newInstance();

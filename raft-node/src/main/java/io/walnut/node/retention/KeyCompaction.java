@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
  * hides, wherever a compaction stops. A record that is superseded stays superseded, so it does no harm if two leaders compact the same
  * log. For one thread.
  *
- * <p>A key in memory takes about 140 bytes plus its length, and the keys may fill a sixteenth of the heap. The sort on the disk takes up
- * to 49 bytes for each record of the log, and may use half of the free space.
+ * <p>A key in memory takes about 140 bytes plus its length, and the keys may fill a sixteenth of the heap. The sort on the disk takes
+ * up to 49 bytes for each record of the log, and may use half of the free space.
  */
 final class KeyCompaction {
     private static final Logger LOG = LoggerFactory.getLogger(KeyCompaction.class);

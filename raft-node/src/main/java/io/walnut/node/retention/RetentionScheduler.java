@@ -29,9 +29,9 @@ import org.slf4j.LoggerFactory;
  * Proposes, on the leader, what the settings of the logs require: trims, seals of idle logs, and compactions by key. It also
  * proposes to forget idle producers. Every member applies the same commands at the same place of the Raft log. Thread-safe.
  *
- * <p>A log that has not doubled in size is compacted after its waiting time only if it has grown or a record has expired. A log of up to
- * 10,000 records is also compacted as soon as a record that survived the last compaction expires. The pause after a compaction lasts at
- * most ten minutes.
+ * <p>A log that has not doubled in size is compacted after its waiting time only if it has grown or a record has expired. A log of up
+ * to 10,000 records is also compacted as soon as a record that survived the last compaction expires. The pause after a compaction lasts
+ * at most ten minutes.
  */
 public final class RetentionScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionScheduler.class);

@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
  * Thread-safe.
  *
  * <p>A fetch sends no credentials, and gives up after 10 s or if the response exceeds 1 MiB. A failed fetch is repeated every 30 s. A
- * call whose token names an unknown key is answered with {@code UNAVAILABLE} until a fetch has succeeded, and is refused if the key is still
- * unknown then.
+ * call whose token names an unknown key is answered with {@code UNAVAILABLE} until a fetch has succeeded, and is refused if the key is
+ * still unknown then.
  */
 final class RemoteKeySet {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteKeySet.class);

@@ -38,8 +38,8 @@ import java.util.concurrent.locks.ReentrantLock;
  * After {@link #close}, changes and waiting reads throw {@link IllegalStateException}.
  *
  * <p>An idle log takes less than 200 bytes of memory besides its name. The store keeps two images of its index in case one is damaged,
- * so freeing a segment takes two rounds of upkeep. Upkeep also moves the index of batches into files, and sets the time of the logs back
- * if they are more than a minute ahead of the clock.
+ * so freeing a segment takes two rounds of upkeep. Upkeep also moves the index of batches into files, and sets the time of the logs
+ * back if they are more than a minute ahead of the clock.
  */
 public final class LogStore implements AutoCloseable {
     /** The tag of all WAL records of a store; each holds a command. */

@@ -14,8 +14,8 @@ import java.util.regex.Pattern;
 /**
  * Describes one backup. Stored as the line {@code walnut-backup VERSION SHA256} and the JSON that the hash covers.
  *
- * <p>{@code VERSION} is 2 if the backup contains index files, and 1 otherwise. A program refuses a version that it does not know. The fields
- * of the JSON are the components of this record. The copies of index files are not backed up; a restored node writes them again.
+ * <p>{@code VERSION} is 2 if the backup contains index files, and 1 otherwise. A program refuses a version that it does not know. The
+ * fields of the JSON are the components of this record. The copies of index files are not backed up; a restored node writes them again.
  *
  * @param history tells clusters with the same id apart; empty if the cluster has none yet
  * @param completeMs it has all that was acknowledged before this time

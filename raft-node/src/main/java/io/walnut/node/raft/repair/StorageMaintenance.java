@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>The last entries of the log, at a start: it fetches them, or drops them if an election has begun since the last readable entry.
  *   <li>A segment's header, table or footer: it copies the entries to a new file. The manifest is rebuilt from the segments.
  *   <li>A snapshot's image: it takes a new snapshot. At a start, it uses the previous snapshot or the copy in {@code spare/}.
- *   <li>So much that the files no longer form a log: it moves its log and snapshots to a directory whose name begins with {@code damaged-},
- *       and gets everything from the leader.
+ *   <li>So much that the files no longer form a log: it moves its log and snapshots to a directory whose name begins with
+ *       {@code damaged-}, and gets everything from the leader.
  * </ul>
  *
  * <p>Repair has these limits:
@@ -43,8 +43,8 @@ import org.jspecify.annotations.Nullable;
  *       leader until another member returns.
  *   <li>A member that could not apply a damaged entry cannot lead, and Raft does not let it vote for a member with a shorter log. This
  *       can also leave a majority without a leader.
- *   <li>If a member does not know that its copy of an entry is committed, the copy is trusted only if the file {@code terms} of some member
- *       confirms its term. Otherwise the copy is kept but not used, and the entry stays damaged.
+ *   <li>If a member does not know that its copy of an entry is committed, the copy is trusted only if the file {@code terms} of some
+ *       member confirms its term. Otherwise the copy is kept but not used, and the entry stays damaged.
  *   <li>A node that first finds damage while applying an entry exits, and repairs the entry at its next start.
  * </ul>
  */

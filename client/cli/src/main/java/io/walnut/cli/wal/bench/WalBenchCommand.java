@@ -29,9 +29,9 @@ import picocli.CommandLine.Spec;
  * {@code walnut wal bench}: measures the write-ahead log in a directory, and the disk below it.
  *
  * <p>To profile kernel and native time, run with async-profiler: {@code -agentpath:libasyncProfiler.so=start,event=cpu,file=wal.html
- * -XX:+UnlockDiagnosticVMOptions -XX:+DebugNonSafepoints}. {@code iostat -x 1} shows the disk's latency and queue, and {@code strace -f -c} should
- * count one durable write per group of appends. It is normal for a single thread that waits for each record to spend nine tenths of its
- * time on the disk, and for a scan to spend most of its time on checksums.
+ * -XX:+UnlockDiagnosticVMOptions -XX:+DebugNonSafepoints}. {@code iostat -x 1} shows the disk's latency and queue, and
+ * {@code strace -f -c} should count one durable write per group of appends. It is normal for a single thread that waits for each record
+ * to spend nine tenths of its time on the disk, and for a scan to spend most of its time on checksums.
  */
 @Command(
         name = "bench",
