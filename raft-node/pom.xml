@@ -54,13 +54,6 @@
     <dependency>
       <groupId>io.prometheus</groupId>
       <artifactId>prometheus-metrics-exporter-common</artifactId>
-      <exclusions>
-        <exclusion>
-          <!-- The Protobuf format, with a third copy of Protobuf. Every scraper accepts text. -->
-          <groupId>io.prometheus</groupId>
-          <artifactId>prometheus-metrics-exposition-formats</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.prometheus</groupId>

@@ -71,8 +71,9 @@ class HttpPortTest {
                 .contains("walnut_build_info{version=\"1.2.3\"} 1");
     }
 
+    /** Prometheus asks for this format if native histograms are on. Its library loads the jar for it by reflection. */
     @Test
-    void aScraperThatPrefersProtobufGetsText() throws Exception {
+    void aScraperThatPrefersProtobufGetsIt() throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port.port() + "/metrics"))
                 .header(
                         "Accept",
@@ -81,7 +82,8 @@ class HttpPortTest {
 
         HttpResponse<String> response = client.send(request, HttpResponse.BodyHandlers.ofString());
 
-        assertThat(response.headers().firstValue("Content-Type").orElseThrow()).startsWith("text/plain");
+        assertThat(response.headers().firstValue("Content-Type").orElseThrow())
+                .startsWith("application/vnd.google.protobuf");
         assertThat(response.body()).contains("walnut_build_info");
     }
 

@@ -59,9 +59,8 @@ class ArchiveTest {
     @Test
     void unusedLibrariesAreLeftOut() throws Exception {
         assertThat(filesIn(home.resolve("lib")))
-                .noneMatch(
-                        name -> name.matches(
-                                "(commons-|proto-google-common-protos|opentelemetry-sdk-(logs|metrics)|prometheus-metrics-exposition-formats).*"));
+                .noneMatch(name ->
+                        name.matches("(commons-|proto-google-common-protos|opentelemetry-sdk-(logs|metrics)).*"));
     }
 
     @ParameterizedTest
