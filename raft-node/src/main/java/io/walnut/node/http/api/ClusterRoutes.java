@@ -20,32 +20,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/**
- * The routes about the cluster and this node. None of them needs a leader.
- *
- * <p>The fields of the answers are part of the API:
- *
- * <ul>
- *   <li>{@code session} has {@code who} (empty without credentials), {@code shows_logs}, and {@code may} with the flags {@code status},
- *       {@code metrics}, {@code admin} and {@code logs}.
- *   <li>{@code cluster} has {@code cluster}, {@code node}, {@code time_ms}, {@code leader} (empty if none), {@code commit_index},
- *       {@code majority}, {@code members}, and in {@code leadership} the answer of {@code explain/why-not-leader}.
- *   <li>A member has {@code id}, {@code state}, {@code client_address}, {@code peer_address} and {@code answers}. One that does not
- *       answer within a second has {@code error}. The others have {@code role}, {@code term}, {@code version}, {@code started_ms},
- *       {@code http_port} (0 without a console), {@code commit_index}, {@code applied_index}, {@code snapshot_index},
- *       {@code lag_entries}, {@code troubles} and, once measured, {@code wal_bytes}, {@code unneeded_bytes} and {@code free_bytes}.
- *       Members may be sampled 200 ms apart, so under load {@code lag_entries} is rarely 0.
- *   <li>{@code traffic} has {@code members} by id. {@code appended_records}, {@code appended_bytes}, {@code append_errors},
- *       {@code read_records} and {@code read_bytes} count from the start of the member until {@code time_ms}. {@code append_counts} has
- *       the number of appends in each bucket of latency, and {@code append_bounds_seconds} the upper bounds of all buckets but the
- *       last.
- *   <li>Each of {@code alarms} has {@code node}, {@code kind}, {@code since_ms}, {@code cleared} and {@code advice}.
- *   <li>In {@code segments}, {@code start_lsn} is the point up to which the WAL is trimmed, {@code needed_lsn} the oldest entry with a
- *       live record, {@code snapshot_index} the last entry of the latest snapshot (0 if none), {@code end_lsn} the next entry, and
- *       {@code segment_bytes} the size of a full file. Each segment has {@code kind} ({@code sealed}, {@code cleaned}, {@code hole} or
- *       {@code active}), {@code from_lsn}, {@code to_lsn} (exclusive), {@code bytes} and {@code files}.
- * </ul>
- */
+/** The routes about the cluster and this node. None of them needs a leader. */
 record ClusterRoutes(NodeConfig config, ClusterOperations cluster, StatusPoll poll) {
     private static final int MOST_PIECES = 120;
     private static final Duration BETWEEN_VIEWS = Duration.ofSeconds(1);

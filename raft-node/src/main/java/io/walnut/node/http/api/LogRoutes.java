@@ -16,24 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * The routes about logs. They answer from what this node has applied, and therefore need no leader.
- *
- * <p>The fields of the answers are part of the API. While the node is out of touch with its cluster, {@code stale} says why.
- *
- * <ul>
- *   <li>A log has {@code name}, {@code id}, {@code start_offset}, {@code end_offset}, {@code record_count}, {@code sealed},
- *       {@code created_ms} and {@code last_append_ms}. {@code record_count} and the {@code lag} of a cursor leave out trimmed and
- *       compacted records.
- *   <li>{@code logs} sorts by name, and its parameter {@code contains} ignores case. One request searches at most 50,000 names.
- *   <li>{@code log} adds {@code bytes}, {@code writer_epoch}, {@code compacted_records}, {@code readable} (whether the caller may read
- *       it), {@code settings}, {@code cursor_count} and {@code cursors}.
- *   <li>{@code records} starts at {@code from}, or {@code last} offsets before the end, whichever is higher, but not before the first
- *       record. It adds {@code from_offset}, {@code next_offset} and {@code records}.
- * </ul>
- *
- * <p>Without TLS, quotas count one IP address as a client, or all requests with the same {@code Walnut-Client-Id} header.
- */
+/** The routes about logs. They answer from what this node has applied, and therefore need no leader. */
 record LogRoutes(LogOperations logs, ReadOperations reads) {
     private static final int MOST_CURSORS = 200;
     private static final int MOST_RECORDS = 500;

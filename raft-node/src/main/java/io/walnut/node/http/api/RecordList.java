@@ -15,9 +15,6 @@ import java.util.Base64;
 /**
  * Writes records as JSON, with the fields of {@code walnut read --output json}. Long fields are cut, and the list ends early
  * when it has grown large.
- *
- * <p>A record has its first 32 headers, and {@code header_count}. If a field was cut, {@code value_bytes}, {@code key_bytes} or
- * {@code name_bytes} has its full length.
  */
 final class RecordList {
     static final int MOST_VALUE_BYTES = 4096;
