@@ -2,6 +2,7 @@ package io.walnut.node.append;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.raft.GroupWrites;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.clock.ClusterClock;
@@ -56,7 +57,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     /**
      * Writes a command as an entry of its own. The future completes when the entry is applied. It fails with a {@link
-     * CommandRefusedException}, or like the future of {@link RaftGroupNode#submit}.
+     * CommandRefusedException}, or like the future of {@link GroupWrites#submit}.
      */
     public CompletableFuture<Result> submit(Command command) {
         return isSupported(command)
