@@ -68,7 +68,8 @@ final class ParallelTasks {
                 }
             }
         }
-        if (interrupted) {
+        // Waiting for a task that has finished already does not notice an interrupt.
+        if (interrupted || Thread.currentThread().isInterrupted()) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted while opening segments", failure);
         }
