@@ -69,7 +69,7 @@ class WalnutCliTest {
         Terminal terminal = new Terminal(
                 in == null ? null : new ByteArrayInputStream(in), to, errors, false, (endpoints, deadline) -> {
                     // Checked as they are, and then those of the cluster instead.
-                    Walnut.Builder unused = Walnut.builder().endpoints(endpoints);
+                    var _ = Walnut.builder().endpoints(endpoints);
                     asked = endpoints;
                     return (simulated ? cluster.simulatedClient() : cluster.client()).deadline(deadline);
                 });

@@ -93,7 +93,7 @@ final class ExternalSort implements Closeable {
 
     private static int checksum(ByteBuffer block, long position) {
         var crc = new CRC32C();
-        crc.update(block.array(), 0, block.capacity() - Integer.BYTES);
+        crc.update(block.slice(0, block.capacity() - Integer.BYTES));
         return (int) crc.getValue() ^ Long.hashCode(position);
     }
 

@@ -32,10 +32,10 @@ public record NodeStatus(
         int stateVersion,
         @Nullable DiskSpace disk,
         List<MemberProgress> members) {
-    /** @param oldestLog the log that keeps the oldest segment from being deleted, or empty */
+    /** The use of the disk. {@code oldestLog} is the log that keeps the oldest segment from being deleted, or empty. */
     public record DiskSpace(long walBytes, long unneededBytes, long freeBytes, String oldestLog) {}
 
-    /** @param matchIndex the last entry that is durable on the member; known only to the leader */
+    /** How far a member has come. Only the leader knows {@code matchIndex}, the last entry that is durable on the member. */
     public record MemberProgress(
             String id, String clientAddress, String peerAddress, String role, List<String> alarms, long matchIndex) {}
 

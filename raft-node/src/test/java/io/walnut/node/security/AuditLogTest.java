@@ -85,6 +85,33 @@ class AuditLogTest {
     }
 
     @Test
+    void aFloodOfRefusalsIsCountedAndHidesNothingElse() throws Exception {
+        for (int i = 0; i < 50_000; i++) {
+            audit.refused("10.0.0.1", "Read", new AccessRefusedException("flood"));
+        }
+        audit.refused("10.0.0.2", "Read", new AccessRefusedException("single"));
+        List<String> lines = linesAfterChanging("orders");
+
+        assertThat(String.join("\n", lines)).contains("single", "orders", "\"event\":\"dropped\"");
+        assertThat(lines)
+                .filteredOn(line -> line.contains("flood"))
+                .hasSizeLessThan(2 * AuditLog.REFUSALS_OF_ONE)
+                .hasSize(50_000 - (int) dropped.getCount());
+    }
+
+    @Test
+    void aFullFileDisplacesTheOldest() throws Exception {
+        Files.write(file, new byte[(int) AuditLog.FILE_BYTES]);
+        for (int age = 1; age <= AuditLog.OLD_FILES; age++) {
+            Files.writeString(Path.of(file + "." + age), "was " + age);
+        }
+        assertThat(linesAfterChanging("orders")).hasSize(1);
+        assertThat(Path.of(file + ".1")).hasSize(AuditLog.FILE_BYTES);
+        assertThat(Path.of(file + ".7")).hasContent("was 6");
+        assertThat(Path.of(file + ".8")).doesNotExist();
+    }
+
+    @Test
     void textCannotBeginALineOfTheNodesLogEither() throws Exception {
         LoggerContext context = new LoggerContext();
         JoranConfigurator configuration = new JoranConfigurator();

@@ -79,7 +79,7 @@ public final class ExplainCommand implements Runnable {
             try (Walnut asking = client.connectForSurvey(terminal)) {
                 MemberSurvey survey = MemberSurvey.of(asking, client.endpoints);
                 if (survey.anyAnswer().isEmpty()) {
-                    ClusterStatus unused = client.awaitStatus(terminal);
+                    var _ = client.awaitStatus(terminal);
                     survey = MemberSurvey.of(asking, client.endpoints);
                 }
                 ClusterStatus seen = survey.leaderOr(survey.anyAnswer().orElseGet(asking::status));

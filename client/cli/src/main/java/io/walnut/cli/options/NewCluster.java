@@ -133,7 +133,7 @@ public final class NewCluster {
         }
     }
 
-    /** @param lead introduces the call that connects to the cluster */
+    /** Prints how to start and reach the cluster. {@code lead} introduces the call that connects to it. */
     public void print(NodeConfig first, OutputOption form, Map<String, Object> further, String lead) {
         PrintWriter out = spec.commandLine().getOut();
         String endpoints =

@@ -110,7 +110,7 @@ public final class RootCommand implements Runnable {
         return arguments.contains("--debug") || arguments.contains("-v");
     }
 
-    /** @param client options of the command; null if it does not connect to a cluster */
+    /** Returns the message for a failure. {@code client} is null if the command does not connect to a cluster. */
     public static String message(Exception failure, @Nullable ClientOptions client) {
         boolean fewNodes = failure instanceof WalnutException.Unavailable && client != null && client.isDefault();
         return Printable.of(message(failure))

@@ -51,6 +51,21 @@ class LoggingTest {
     }
 
     @Test
+    void textOfUsersCannotBeginALine() throws Exception {
+        configure("text");
+        String hostile = "a\"}\r\nforged" + Character.toString(0x1b) + "[2J" + Character.toString(0x9b)
+                + Character.toString(0x202e);
+        var event = new LoggingEvent("", root, Level.WARN, "log {}", new IOException(hostile), new Object[] {hostile});
+
+        List<String> lines = printed(event).lines().toList();
+
+        assertThat(lines.getFirst()).matches("[ -~]+").contains("\\nforged");
+        assertThat(lines.subList(1, lines.size()))
+                .allMatch(line -> line.matches("[ \t][ -~]+"))
+                .anyMatch(line -> line.startsWith("\tat "));
+    }
+
+    @Test
     void textHasTimeLevelClassAndMessage() throws Exception {
         configure("text");
         var event = new LoggingEvent("", own, Level.INFO, "node={}: started", null, new Object[] {"n1"});

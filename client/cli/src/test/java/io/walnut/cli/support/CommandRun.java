@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 
 /** One run of a support command in this process. */
 public record CommandRun(int exitCode, ByteArrayOutputStream bytes, String err) {
-    /** @param words split at spaces; each further argument stays whole */
+    /** Runs a command. {@code words} is split at spaces, and each further argument stays whole. */
     public static CommandRun of(String words, Object... more) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();

@@ -19,7 +19,7 @@ public record VoterDisks(int voters, List<String> full, List<String> followersWi
         followersWithSpace = List.copyOf(followersWithSpace);
     }
 
-    /** @param followers see {@link FollowerFields#heardBy} */
+    /** Combines the state of this disk with the reports of the followers, which come from {@link FollowerFields#heardBy}. */
     public static VoterDisks of(
             String leader, boolean leaderIsFull, List<Member> members, Map<String, FollowerFields> followers) {
         List<String> voters =
