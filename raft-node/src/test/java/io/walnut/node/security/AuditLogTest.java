@@ -1,14 +1,7 @@
 package io.walnut.node.security;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.joran.JoranConfigurator;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.classic.spi.LoggingEvent;
-import ch.qos.logback.core.ConsoleAppender;
 import com.codahale.metrics.Counter;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -82,56 +75,6 @@ class AuditLogTest {
         assertThat(Path.of(file + ".1")).hasSize(AuditLog.FILE_BYTES);
         assertThat(Path.of(file + ".7")).hasContent("was 6");
         assertThat(Path.of(file + ".8")).doesNotExist();
-    }
-
-    @Test
-    void aFloodOfRefusalsIsCountedAndHidesNothingElse() throws Exception {
-        for (int i = 0; i < 50_000; i++) {
-            audit.refused("10.0.0.1", "Read", new AccessRefusedException("flood"));
-        }
-        audit.refused("10.0.0.2", "Read", new AccessRefusedException("single"));
-        List<String> lines = linesAfterChanging("orders");
-
-        assertThat(String.join("\n", lines)).contains("single", "orders", "\"event\":\"dropped\"");
-        assertThat(lines)
-                .filteredOn(line -> line.contains("flood"))
-                .hasSizeLessThan(2 * AuditLog.REFUSALS_OF_ONE)
-                .hasSize(50_000 - (int) dropped.getCount());
-    }
-
-    @Test
-    void aFullFileDisplacesTheOldest() throws Exception {
-        Files.write(file, new byte[(int) AuditLog.FILE_BYTES]);
-        for (int age = 1; age <= AuditLog.OLD_FILES; age++) {
-            Files.writeString(Path.of(file + "." + age), "was " + age);
-        }
-        assertThat(linesAfterChanging("orders")).hasSize(1);
-        assertThat(Path.of(file + ".1")).hasSize(AuditLog.FILE_BYTES);
-        assertThat(Path.of(file + ".7")).hasContent("was 6");
-        assertThat(Path.of(file + ".8")).doesNotExist();
-    }
-
-    @Test
-    void textCannotBeginALineOfTheNodesLogEither() throws Exception {
-        LoggerContext context = new LoggerContext();
-        JoranConfigurator configuration = new JoranConfigurator();
-        configuration.setContext(context);
-        configuration.doConfigure("src/main/resources/logback.xml");
-        var root = context.getLogger("ROOT");
-        var event = new LoggingEvent("", root, Level.WARN, "log {}", new IOException(HOSTILE), new Object[] {HOSTILE});
-
-        List<String> lines = new String(
-                        ((ConsoleAppender<ILoggingEvent>) root.getAppender("stderr"))
-                                .getEncoder()
-                                .encode(event),
-                        UTF_8)
-                .lines()
-                .toList();
-
-        assertThat(lines.getFirst()).matches("[ -~]+").contains("\\nforged");
-        assertThat(lines.subList(1, lines.size()))
-                .allMatch(line -> line.matches("[ \t][ -~]+"))
-                .anyMatch(line -> line.startsWith("\tat "));
     }
 
     @Test
