@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param nodeId id of this node
  * @param dataDir directory for everything that this node stores
- * @param bindHost address that the three ports listen on
+ * @param bindHost address that all ports listen on
  * @param clusterId name of the cluster, the same on all nodes
  * @param peers the first members, or those at which a new node finds its cluster
  * @param segmentBytes size of a segment file of the WAL
@@ -32,6 +33,7 @@ public record NodeConfig(
         boolean overrideAddresses,
         Ports ports,
         ConsoleConfig console,
+        KafkaConfig kafka,
         long segmentBytes,
         int openSegments,
         Limits limits,
@@ -142,6 +144,7 @@ public record NodeConfig(
                         peerPort(values, nodeId, peers),
                         get(values, Settings.HTTP_PORT)),
                 ConsoleConfig.of(values),
+                KafkaConfig.of(values),
                 get(values, Settings.SEGMENT_SIZE),
                 get(values, Settings.OPEN_SEGMENTS),
                 new Limits(
@@ -203,6 +206,13 @@ public record NodeConfig(
         if (ports.client() == ports.peer() || ports.client() == ports.http() || ports.peer() == ports.http()) {
             throw new ConfigException("client.port, peer.port and http.port must differ; found " + ports.client() + ", "
                     + ports.peer() + " and " + ports.http());
+        }
+        if (kafka.enabled()) {
+            kafka.requireDistinctPorts(ports);
+            Optional<String> clash = BrokerIds.clash(nodeId, ids);
+            if (clash.isPresent()) {
+                throw new ConfigException("kafka.port is set, but " + clash.get());
+            }
         }
         checkOrder("limits.record-size", limits.recordBytes(), "limits.batch-size", limits.batchBytes());
         checkOrder("limits.batch-size", limits.batchBytes(), "limits.entry-size", limits.entryBytes());

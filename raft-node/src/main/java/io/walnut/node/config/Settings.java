@@ -31,7 +31,7 @@ final class Settings {
     static final Setting<Path> DATA_DIR = new Setting<>(
             "node.data-dir", null, Settings::path, "directory for the log and snapshots, used by this process alone");
     static final Setting<String> BIND_HOST =
-            new Setting<>("node.bind-host", "0.0.0.0", Settings::text, "address that the three ports listen on");
+            new Setting<>("node.bind-host", "0.0.0.0", Settings::text, "address that all ports listen on");
     static final Setting<String> CLUSTER_ID =
             new Setting<>("cluster.id", null, Settings::id, "name or UUID of the cluster, the same on all nodes");
     static final Setting<NodeConfig.Join> JOIN = new Setting<>(
@@ -59,6 +59,29 @@ final class Settings {
             "none",
             ConsoleConfig::parseHosts,
             "further host names, separated by commas, by which browsers may reach the console without TLS");
+    static final Setting<Integer> KAFKA_PORT =
+            new Setting<>("kafka.port", "0", integer(0, 65_535), "port for Kafka clients, usually 7423; 0 for none");
+    static final Setting<Optional<String>> KAFKA_ADDRESS = new Setting<>(
+            "kafka.address",
+            "auto",
+            text -> KafkaConfig.checkAddress(text, "auto"),
+            "host or host:port at which clients reach kafka.port; auto is the host of this node's client address");
+    static final Setting<Integer> KAFKA_EXTERNAL_PORT = new Setting<>(
+            "kafka.external-port", "0", integer(0, 65_535), "port for Kafka clients in a second network; 0 for none");
+    static final Setting<Optional<String>> KAFKA_EXTERNAL_ADDRESS = new Setting<>(
+            "kafka.external-address",
+            "none",
+            text -> KafkaConfig.checkAddress(text, "none"),
+            "host or host:port at which clients reach kafka.external-port");
+    static final Setting<Boolean> KAFKA_AUTO_CREATE = new Setting<>(
+            "kafka.auto-create", "true", Settings::bool, "whether a Kafka client may create a topic by using it");
+    static final Setting<Integer> KAFKA_PARTITIONS =
+            new Setting<>("kafka.partitions", "1", integer(1, 10_000), "default number of partitions of a new topic");
+    static final Setting<String> KAFKA_RACK = new Setting<>(
+            "kafka.rack",
+            "none",
+            text -> text.equals("none") ? "" : id(text),
+            "rack or zone of this node, so that Kafka consumers can read from a node near them");
     static final Setting<Long> SEGMENT_SIZE =
             new Setting<>("wal.segment-size", "64MiB", bytes(16 * MIB, GIB), "size of a segment file");
     static final Setting<Integer> OPEN_SEGMENTS = new Setting<>(
@@ -193,6 +216,7 @@ final class Settings {
     static final List<Setting<?>> ADDED_LATER = List.of(
             CONSOLE,
             HTTP_HOSTS,
+            KAFKA_PORT,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
             CATCH_UP_BYTES,
@@ -221,6 +245,13 @@ final class Settings {
             HTTP_PORT,
             CONSOLE,
             HTTP_HOSTS,
+            KAFKA_PORT,
+            KAFKA_ADDRESS,
+            KAFKA_EXTERNAL_PORT,
+            KAFKA_EXTERNAL_ADDRESS,
+            KAFKA_AUTO_CREATE,
+            KAFKA_PARTITIONS,
+            KAFKA_RACK,
             SEGMENT_SIZE,
             OPEN_SEGMENTS,
             RECORD_SIZE,

@@ -1,11 +1,14 @@
 package io.walnut.cli.local;
 
+import io.walnut.node.net.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -29,6 +32,9 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
         if (settings.firstPort() != 0) {
             for (NodeLayout node : NodeLayout.onPortsFrom(settings.firstPort(), absolute, settings.nodes())) {
                 node.requireFreePorts();
+                if (settings.choosesKafkaPorts()) {
+                    node.requireFree(node.usualKafkaPort());
+                }
             }
         }
         Files.createDirectories(absolute);
@@ -56,7 +62,13 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
         String clusterId = UUID.randomUUID().toString();
         for (NodeLayout node : nodes) {
             Files.createDirectories(node.directory());
-            ConfigFile.write(node, nodes, clusterId, settings.config());
+            Map<String, Object> config = new HashMap<>(settings.config());
+            if (settings.choosesKafkaPorts()) {
+                config.put(
+                        ConfigFile.KAFKA_PORT,
+                        settings.firstPort() == 0 ? FreePorts.onLoopback(1).getFirst() : node.usualKafkaPort());
+            }
+            ConfigFile.write(node, nodes, clusterId, config);
         }
         return new ClusterFiles(absolute, clusterId, nodes);
     }

@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConfigFile {
     static final String NAME = "walnut.yaml";
+    static final String KAFKA_PORT = "kafka.port";
     private static final String DATA = "data";
     private static final Pattern DATA_DIR_LINE = Pattern.compile("(?m)^(\\s*data-dir:).*$");
     private static final ObjectMapper YAML =
@@ -138,8 +139,17 @@ final class ConfigFile {
 
     /** Returns the value of a key such as {@code tls.dir}, or null. */
     static @Nullable String value(NodeLayout node, String key) throws IOException {
+        return find(node, key).textValue();
+    }
+
+    /** Returns 0 if the node has no Kafka port. */
+    static int kafkaPort(NodeLayout node) throws IOException {
+        return find(node, KAFKA_PORT).asInt();
+    }
+
+    private static JsonNode find(NodeLayout node, String key) throws IOException {
         JsonNode config = YAML.readTree(node.configFile().toFile());
-        return (config.has(key) ? config.get(key) : config.at("/" + key.replace('.', '/'))).textValue();
+        return config.has(key) ? config.get(key) : config.at("/" + key.replace('.', '/'));
     }
 
     /** Returns the node's own credentials, with which one can ask for the status. Empty without TLS. */

@@ -56,6 +56,8 @@ public final class LocalCluster implements AutoCloseable {
      * @param config further configuration of every node, by dotted keys
      */
     public record Settings(int nodes, int firstPort, String heap, Map<String, Object> config) {
+        private static final String CHOSEN_PORT = "auto";
+
         public Settings {
             if (nodes < 1 || nodes > MAX_NODES) {
                 throw new IllegalArgumentException("a local cluster has 1 to " + MAX_NODES + " nodes, not " + nodes);
@@ -79,6 +81,15 @@ public final class LocalCluster implements AutoCloseable {
         /** Turns on TLS, with a development CA that is made in the directory of the cluster. */
         public Settings tls(Path clusterDirectory) {
             return with("tls.dir", ClusterCertificates.ownOf(clusterDirectory));
+        }
+
+        /** Turns on the Kafka port of each node: the port after its HTTP port, or a free one if {@link #firstPort} is 0. */
+        public Settings kafka() {
+            return with(ConfigFile.KAFKA_PORT, CHOSEN_PORT);
+        }
+
+        boolean choosesKafkaPorts() {
+            return CHOSEN_PORT.equals(config.get(ConfigFile.KAFKA_PORT));
         }
 
         /** Adds a value to the configuration of every node, by its dotted key, such as {@code wal.segment-size}. */
@@ -146,6 +157,10 @@ public final class LocalCluster implements AutoCloseable {
         for (NodeLayout node : files.nodes()) {
             if (!running(node.id())) {
                 node.requireFreePorts();
+                int kafkaPort = ConfigFile.kafkaPort(node);
+                if (kafkaPort != 0) {
+                    node.requireFree(kafkaPort);
+                }
             }
         }
     }
@@ -173,6 +188,18 @@ public final class LocalCluster implements AutoCloseable {
     /** Returns the client addresses of all nodes, separated by commas, as clients expect them. */
     public String endpoints() {
         return nodes().stream().map(NodeLayout::endpoint).collect(Collectors.joining(","));
+    }
+
+    /** Returns {@code bootstrap.servers} for Kafka clients. Empty if no node has a Kafka port. */
+    public String kafkaEndpoints() throws IOException {
+        var endpoints = new ArrayList<String>();
+        for (NodeLayout node : nodes()) {
+            int port = ConfigFile.kafkaPort(node);
+            if (port != 0) {
+                endpoints.add(node.host() + ":" + port);
+            }
+        }
+        return String.join(",", endpoints);
     }
 
     /** Returns a builder of a client. After a start with {@link Settings#tls}, that is the admin. */

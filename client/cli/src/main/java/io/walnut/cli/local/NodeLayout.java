@@ -34,6 +34,7 @@ public record NodeLayout(
     static final String OUTPUT_FILE = "node.log";
     private static final String LOOPBACK = "127.0.0.1";
     private static final int PORTS_PER_NODE = 3;
+    private static final int KAFKA_PORT_OFFSET = 3;
     private static final int PORT_STEP = 10;
 
     /** The highest first port at which the last node of the largest cluster still has valid ports. */
@@ -94,16 +95,25 @@ public record NodeLayout(
      */
     void requireFreePorts() throws IOException {
         for (int port : List.of(clientPort, peerPort, httpPort)) {
-            try (ServerSocket socket = new ServerSocket()) {
-                socket.setReuseAddress(true);
-                socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
-            } catch (IOException e) {
-                throw new IOException(
-                        "port " + port + " of node " + id
-                                + " is in use by another process, perhaps of another cluster (" + e.getMessage()
-                                + "); stop that process, or choose other ports with --port",
-                        e);
-            }
+            requireFree(port);
+        }
+    }
+
+    /** Returns the Kafka port of a node that {@link #onPortsFrom} has laid out. */
+    int usualKafkaPort() {
+        return clientPort + KAFKA_PORT_OFFSET;
+    }
+
+    void requireFree(int port) throws IOException {
+        try (ServerSocket socket = new ServerSocket()) {
+            socket.setReuseAddress(true);
+            socket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+        } catch (IOException e) {
+            throw new IOException(
+                    "port " + port + " of node " + id
+                            + " is in use by another process, perhaps of another cluster (" + e.getMessage()
+                            + "); stop that process, or choose other ports with --port",
+                    e);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.members;
 
+import io.walnut.node.config.BrokerIds;
 import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.raft.transport.ReadIndex;
 import java.time.Duration;
@@ -74,6 +75,10 @@ public final class MembershipChanges {
             if (existing.isEmpty() && now.members().size() >= MAX_MEMBERS) {
                 throw new ChangeRefusedException(
                         "the cluster has " + MAX_MEMBERS + " members, which is the limit; remove one first");
+            }
+            Optional<String> clash = BrokerIds.clash(added.id(), now.ids());
+            if (existing.isEmpty() && clash.isPresent()) {
+                throw new ChangeRefusedException(clash.get());
             }
             for (Member other : now.without(added.id()).members()) {
                 if (other.peerAddress().equalsIgnoreCase(added.peerAddress())) {

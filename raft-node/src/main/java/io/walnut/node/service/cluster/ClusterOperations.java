@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +32,20 @@ public final class ClusterOperations {
     private final long startedMs;
 
     /** A member of the group. */
-    public record MemberEntry(String id, String state, String clientAddress, String peerAddress) {}
+    public record MemberEntry(String id, String state, String clientAddress, String peerAddress) {
+        public boolean votes() {
+            return state.equals(Member.State.VOTER.text());
+        }
+    }
+
+    /**
+     * What this node knows about the current term.
+     *
+     * @param leader the id of the leader; empty if none is known
+     * @param leading whether this node leads and accepts commands
+     * @param ready whether this node is healthy and has caught up with the leader
+     */
+    public record TermStatus(long term, String leader, boolean leading, boolean ready) {}
 
     /** An alarm that is active, or that an operator has cleared. */
     public record AlarmEntry(String node, String kind, long sinceMs, boolean cleared, String advice) {}
@@ -57,6 +71,17 @@ public final class ClusterOperations {
                 .map(member -> new MemberEntry(
                         member.id(), member.state().text(), member.clientAddress(), member.peerAddress()))
                 .toList();
+    }
+
+    /** Never waits for the disk or the network. */
+    public TermStatus termStatus() {
+        RaftStatus status = group.status();
+        boolean leading = status.role() == RaftStatus.Role.LEADER && group.isReadyLeader();
+        return new TermStatus(
+                status.term(),
+                status.leader().orElse(""),
+                leading,
+                status.whyNotReady(leading).isEmpty());
     }
 
     public List<AlarmEntry> alarms(CallContext call) throws ServiceException {
@@ -92,6 +117,19 @@ public final class ClusterOperations {
     /** Asks another member for its report. Code that depends on the future must not block. */
     public CompletableFuture<byte[]> requestReport(String member) {
         return reports.ask(group, member);
+    }
+
+    /** Sets the function that gets the id and the announcement of another member, and returns this member's announcement. */
+    public void onAnnouncement(BiFunction<String, byte[], byte[]> exchange) {
+        reports.onAnnouncement(exchange);
+    }
+
+    /**
+     * Tells another member how clients reach this one, and returns the same about that member. The result is empty if the member has
+     * nothing to announce, and fails if the member is too old to know the request. Code that depends on the future must not block.
+     */
+    public CompletableFuture<byte[]> announce(String member, byte[] announcement) {
+        return reports.announce(group, member, announcement);
     }
 
     /** Returns the complete status, which may name any log. For a caller, use {@link NodeService#status}. */
