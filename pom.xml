@@ -22,6 +22,7 @@
     <module>client/testcontainers</module>
     <module>wal-engine</module>
     <module>raft-node</module>
+    <module>raft-node/kafka</module>
     <module>client/cli</module>
     <module>deploy</module>
     <module>chaos-tests</module>
@@ -57,6 +58,8 @@
     <jmh.version>1.37</jmh.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>5.14.1</junit.version>
+    <!-- Pinned: the Kafka port uses classes that are not Kafka's public API. -->
+    <kafka.version>4.4.0</kafka.version>
     <lincheck.version>3.7</lincheck.version>
     <logback.version>1.6.8</logback.version>
     <micrometer.version>1.18.0</micrometer.version>
@@ -159,6 +162,11 @@
         <artifactId>walnut-raft-node</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
+        <artifactId>walnut-kafka</artifactId>
+        <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>

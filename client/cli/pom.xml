@@ -28,6 +28,11 @@
       <artifactId>walnut-raft-node</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.walnut</groupId>
+      <artifactId>walnut-kafka</artifactId>
+      <scope>runtime</scope>
+    </dependency>
+    <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>

@@ -6,6 +6,7 @@
     </encoder>
   </appender>
   <logger name="org.apache.ratis" level="${ratis.level:-ERROR}"/>
+  <logger name="org.apache.kafka" level="${kafka.level:-WARN}"/>
   <root level="${root.level:-INFO}">
     <appender-ref ref="console"/>
   </root>

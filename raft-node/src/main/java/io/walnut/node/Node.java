@@ -49,7 +49,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node, which consists of the data directory, the Raft group, the service layer, the gRPC port and the HTTP port. They are
+ * A node, which consists of the data directory, the Raft group, the service layer, and the gRPC, Kafka and HTTP ports. They are
  * opened in this order and closed in reverse.
  */
 public final class Node implements AutoCloseable {
@@ -99,6 +99,8 @@ public final class Node implements AutoCloseable {
         requireFree(config, "client.port", config.ports().client());
         requireFree(config, "peer.port", config.ports().peer());
         requireFree(config, "http.port", config.ports().http());
+        requireFree(config, "kafka.port", config.kafka().port());
+        requireFree(config, "kafka.external-port", config.kafka().externalPort());
         return CriticalSection.call(() -> open(config, member, false, onFailure));
     }
 
@@ -155,6 +157,10 @@ public final class Node implements AutoCloseable {
             if (embedded) {
                 return node;
             }
+            if (config.kafka().port() != 0) {
+                KafkaModule.load()
+                        .start(new KafkaModule.NodeParts(config, service, cluster, access, metrics), opened::push);
+            }
             NodeGauges.register(metrics, group, leader, node::health);
             // Also without a console of its own, because the consoles of the other members ask for its report.
             Api api = Api.of(config, service, cluster, metrics);
@@ -198,6 +204,9 @@ public final class Node implements AutoCloseable {
 
     /** Checked before anything is opened, so that a node does not join its group and then fail because of a port. */
     private static void requireFree(NodeConfig config, String key, int port) throws StartException {
+        if (port == 0) {
+            return;
+        }
         try (ServerSocket socket = new ServerSocket()) {
             socket.setReuseAddress(true);
             socket.bind(new InetSocketAddress(config.bindHost(), port));

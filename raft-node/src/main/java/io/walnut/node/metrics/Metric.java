@@ -78,6 +78,11 @@ public enum Metric {
     WALNUT_TAILS_OPEN(CLIENTS, GAUGE, "Open tail calls."),
     WALNUT_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the client port."),
     WALNUT_CONNECTIONS_HELD_BYTES(CLIENTS, GAUGE, "Memory held by waiting requests and unread answers."),
+    WALNUT_KAFKA_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the Kafka ports."),
+    WALNUT_KAFKA_HELD_BYTES(CLIENTS, GAUGE, "Memory held by large Kafka requests and unread answers."),
+    WALNUT_KAFKA_REQUESTS_TOTAL(CLIENTS, COUNTER, "Requests to the Kafka ports."),
+    WALNUT_KAFKA_DISCONNECTS_TOTAL(
+            CLIENTS, COUNTER, "Kafka connections closed because of a bad request or a stalled transfer."),
     WALNUT_QUOTA_DELAYED_TOTAL(CLIENTS, COUNTER, "Requests, and messages of reads, that waited because of a quota."),
     WALNUT_QUOTA_REFUSED_TOTAL(CLIENTS, COUNTER, "Requests refused because of a quota."),
 

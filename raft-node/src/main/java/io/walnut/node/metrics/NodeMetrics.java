@@ -45,6 +45,11 @@ public final class NodeMetrics {
     public final Counter auditDropped = counter(Metric.WALNUT_AUDIT_DROPPED_TOTAL);
     public final Counter leaderChanges = counter(Metric.WALNUT_LEADER_CHANGES_TOTAL);
 
+    public final Counter kafkaRequests = counter(Metric.WALNUT_KAFKA_REQUESTS_TOTAL);
+    public final Counter kafkaDisconnects = counter(Metric.WALNUT_KAFKA_DISCONNECTS_TOTAL);
+    public final LongAdder kafkaConnections = new LongAdder();
+    public final LongAdder kafkaHeldBytes = new LongAdder();
+
     /** Number of open tail calls. */
     public final LongAdder tails = new LongAdder();
 
@@ -70,6 +75,8 @@ public final class NodeMetrics {
     public NodeMetrics(Tracing tracing) {
         this.tracing = tracing;
         gauge(Metric.WALNUT_TAILS_OPEN, tails::sum);
+        gauge(Metric.WALNUT_KAFKA_CONNECTIONS_OPEN, kafkaConnections::sum);
+        gauge(Metric.WALNUT_KAFKA_HELD_BYTES, kafkaHeldBytes::sum);
     }
 
     /** Registers a gauge, whose value is computed each time the metrics are read. */

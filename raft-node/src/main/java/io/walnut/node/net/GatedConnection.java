@@ -104,6 +104,11 @@ public final class GatedConnection {
         return gate.access.refused(address, call, reason);
     }
 
+    /** Stops or resumes reading, for a protocol without flow control of its own. Call it in the channel's thread. */
+    public void suspendReading(boolean suspend) {
+        throttle.suspend(suspend);
+    }
+
     /** Resumes reading an unauthenticated connection whose input was discarded. Counts as a refusal. Call it in the channel's thread. */
     public void discarded() {
         throttle.refill(gate.countRefusal(address));

@@ -22,6 +22,7 @@ final class ReadThrottle extends ChannelDuplexHandler {
     // Owned by the channel's thread.
     private long received;
     private boolean paused;
+    private boolean suspended;
     private @Nullable Future<?> decision;
 
     ReadThrottle(Channel channel, GatedConnection connection) {
@@ -45,6 +46,12 @@ final class ReadThrottle extends ChannelDuplexHandler {
             }
             adjust();
         });
+    }
+
+    /** Stops or resumes reading for the protocol. Only the channel's thread may call it. */
+    void suspend(boolean suspend) {
+        suspended = suspend;
+        adjust();
     }
 
     /** Resets the byte limit, and resumes reading after a pause. Only the channel's thread may call it. */
@@ -82,7 +89,7 @@ final class ReadThrottle extends ChannelDuplexHandler {
     }
 
     private void adjust() {
-        channel.config().setAutoRead(!paused && !isFull());
+        channel.config().setAutoRead(!paused && !suspended && !isFull());
     }
 
     @Override

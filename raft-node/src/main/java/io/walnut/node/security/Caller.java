@@ -1,6 +1,8 @@
 package io.walnut.node.security;
 
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +43,13 @@ public final class Caller {
 
     public Principal who() {
         return who;
+    }
+
+    /** Returns the time until the call's token expires, if it has one that does. */
+    public Optional<Duration> tokenLifetime() {
+        return untilMs == Long.MAX_VALUE
+                ? Optional.empty()
+                : Optional.of(Duration.ofMillis(untilMs - access.clock.millis()));
     }
 
     /** Whether the call's token has expired or was withdrawn since it began. With certificates, the connection is closed instead. */

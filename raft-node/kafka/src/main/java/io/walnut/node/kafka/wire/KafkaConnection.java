@@ -1,0 +1,369 @@
+package io.walnut.node.kafka.wire;
+
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
+import io.walnut.node.net.GatedConnection;
+import io.walnut.node.security.AccessRefusedException;
+import io.walnut.node.security.Caller;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.apache.kafka.common.errors.ApiException;
+import org.apache.kafka.common.message.ApiVersionsRequestData;
+import org.apache.kafka.common.message.SaslAuthenticateResponseData;
+import org.apache.kafka.common.network.ClientInformation;
+import org.apache.kafka.common.network.ListenerName;
+import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.protocol.ObjectSerializationCache;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.ApiVersionsRequest;
+import org.apache.kafka.common.requests.MetadataRequest;
+import org.apache.kafka.common.requests.RequestContext;
+import org.apache.kafka.common.requests.RequestHeader;
+import org.apache.kafka.common.requests.ResponseHeader;
+import org.apache.kafka.common.requests.SaslAuthenticateRequest;
+import org.apache.kafka.common.requests.SaslAuthenticateResponse;
+import org.apache.kafka.common.requests.SaslHandshakeRequest;
+import org.apache.kafka.common.security.auth.KafkaPrincipal;
+import org.apache.kafka.common.security.auth.SecurityProtocol;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Serves one connection in a virtual thread of its own. Requests take effect and are answered in the order in which they arrive.
+ * Only Produce requests overlap.
+ */
+final class KafkaConnection {
+    private static final Logger LOG = LoggerFactory.getLogger(KafkaConnection.class);
+
+    /** Larger than the largest batch that a cluster can be configured to accept. */
+    private static final int MAX_REQUEST_BYTES = 17 << 20;
+
+    private static final int MAX_UNAUTHENTICATED_BYTES = 32 << 10;
+    private static final int MAX_HEADER_BYTES = 33 << 10;
+    private static final int KEY_AND_VERSION_BYTES = 2 * Short.BYTES;
+
+    /** Requests up to this size do not wait for memory, so that heartbeats get through while producers wait. */
+    private static final int SMALL_REQUEST_BYTES = 4 << 10;
+
+    private static final int MAX_PIPELINED = 64;
+    private static final Duration IDLE_TIME = Duration.ofMinutes(10);
+    private static final Duration TRANSFER_TIME = Duration.ofMinutes(2);
+
+    /** The time for a transfer whose memory other connections need. */
+    private static final Duration CONTENDED_TRANSFER_TIME = Duration.ofSeconds(5);
+
+    private final KafkaPort port;
+    private final Channel channel;
+    private final GatedConnection socket;
+    private final SocketInput input;
+    private final InetSocketAddress remote;
+    private final boolean external;
+
+    /** The responses that may not have been sent yet, oldest first. */
+    private final Deque<Transfer> responses = new ArrayDeque<>();
+
+    private record Transfer(CompletableFuture<?> done, MemoryBudget.Reservation memory) {}
+
+    private record Source(
+            GatedConnection socket,
+            String connection,
+            @Nullable String clientId) implements CallContext.Source {
+        @Override
+        public String address() {
+            return socket.address();
+        }
+
+        @Override
+        public String refused(String call, AccessRefusedException reason) {
+            return socket.refused(call, reason);
+        }
+    }
+
+    KafkaConnection(KafkaPort port, Channel channel, GatedConnection socket, boolean external) {
+        this.port = port;
+        this.channel = channel;
+        this.socket = socket;
+        this.external = external;
+        this.remote = (InetSocketAddress) channel.remoteAddress();
+        this.input = new SocketInput(socket, channel.eventLoop());
+    }
+
+    void start() {
+        channel.pipeline().addLast(input);
+        Thread.ofVirtual().name("kafka-connection").start(this::run);
+    }
+
+    @SuppressWarnings("ThreadPriorityCheck")
+    private void run() {
+        port.metrics.kafkaConnections.increment();
+        try (input) {
+            int size = readSize();
+            var authentication = new KafkaAuthentication(socket);
+            while (true) {
+                serve(size, authentication);
+                Thread.yield(); // virtual threads are not preempted
+                size = readSize();
+            }
+        } catch (CloseConnectionException e) {
+            port.metrics.kafkaDisconnects.inc();
+            port.warnings.warn("closed the Kafka connection of " + socket.address() + ": " + e.getMessage());
+        } catch (ExecutionException | TimeoutException | InterruptedException | RejectedExecutionException e) {
+            LOG.debug("the Kafka connection of {} has ended", remote, e);
+        } catch (RuntimeException e) {
+            LOG.warn("closed the Kafka connection of {} after an unexpected exception", remote, e);
+        } finally {
+            port.metrics.kafkaConnections.decrement();
+            close();
+        }
+    }
+
+    private void close() {
+        if (channel.isOpen()) {
+            var _ = channel.close();
+        }
+    }
+
+    private int readSize() throws ExecutionException, TimeoutException, InterruptedException {
+        return read(Integer.BYTES).getInt();
+    }
+
+    private ByteBuffer read(int bytes) throws ExecutionException, TimeoutException, InterruptedException {
+        ByteBuffer buffer = ByteBuffer.allocate(bytes);
+        input.read(buffer).get(IDLE_TIME.toSeconds(), TimeUnit.SECONDS);
+        return buffer.flip();
+    }
+
+    private void serve(int size, KafkaAuthentication authentication)
+            throws ExecutionException, TimeoutException, InterruptedException {
+        if (authentication.expectsBareToken()) {
+            checkSize(size, MAX_UNAUTHENTICATED_BYTES);
+            requireLoggedIn(authentication.logIn(read(size).array()));
+            var _ = channel.writeAndFlush(Unpooled.copyInt(0));
+            return;
+        }
+        checkSize(size, MAX_REQUEST_BYTES);
+        ByteBuffer start = read(KEY_AND_VERSION_BYTES);
+        port.apis.requireSupported(start.getShort(0), start.getShort(Short.BYTES));
+        authentication.admitIfPermitted();
+        if (socket.isUnauthenticated()) {
+            checkSize(size, MAX_UNAUTHENTICATED_BYTES);
+        }
+        port.metrics.kafkaRequests.inc();
+        boolean pipelined = port.apis.isPipelined(ApiKeys.forId(start.getShort(0)));
+        awaitResponses(pipelined ? MAX_PIPELINED - 1 : 0);
+
+        MemoryBudget.Reservation memory = port.requestMemory.newReservation();
+        CompletableFuture<?> answered = CompletableFuture.completedFuture(null);
+        try {
+            boolean counted = (pipelined || size > SMALL_REQUEST_BYTES) && !socket.isUnauthenticated();
+            if (counted && !memory.tryGrow(size, TRANSFER_TIME)) {
+                throw new CloseConnectionException(
+                        "no memory became free for a request of " + size + " bytes; give the node a larger heap");
+            }
+            ByteBuffer frame = ByteBuffer.allocate(size).put(start);
+            await(new Transfer(input.read(frame), memory), "send its request");
+            Parsed request = parse(frame.flip());
+            memory.resize(counted ? size + request.heapBytes : 0);
+            answered = answer(request.header, request.body, authentication);
+        } finally {
+            var _ = answered.whenComplete((_, _) -> memory.close());
+        }
+        if (!pipelined || !channel.isWritable()) {
+            awaitResponses(0);
+        }
+    }
+
+    private static void checkSize(int size, int limit) {
+        if (size < KEY_AND_VERSION_BYTES || size > limit) {
+            throw new CloseConnectionException(
+                    "found a request of " + size + " bytes, expected at most " + limit
+                            + "; check that this is a Kafka client with the right security.protocol, and lower its max.request.size");
+        }
+    }
+
+    private record Parsed(RequestHeader header, AbstractRequest body, int heapBytes) {}
+
+    private Parsed parse(ByteBuffer frame) {
+        try {
+            RequestHeader header = RequestHeader.parse(frame.limit(Math.min(frame.capacity(), MAX_HEADER_BYTES)));
+            if (port.apis.isNewer(header)) { // only ApiVersions, which is then answered in version 0
+                return new Parsed(
+                        header,
+                        new ApiVersionsRequest(new ApiVersionsRequestData(), (short) 0, header.apiVersion()),
+                        0);
+            }
+            var fields = new BoundedReadable(frame.limit(frame.capacity()));
+            AbstractRequest body = AbstractRequest.parseRequest(header.apiKey(), header.apiVersion(), fields).request;
+            return new Parsed(header, body, fields.parsedBytes());
+        } catch (RuntimeException e) {
+            throw new CloseConnectionException("a request is malformed: " + e);
+        }
+    }
+
+    /** Returns a future that completes when the request is no longer needed. */
+    private CompletableFuture<?> answer(RequestHeader header, AbstractRequest body, KafkaAuthentication authentication)
+            throws ExecutionException, InterruptedException {
+        MemoryBudget.Reservation memory = port.responseMemory.newReservation();
+        SaslAuthenticateResponseData login = null;
+        CompletableFuture<Optional<AbstractResponse>> response;
+        try {
+            response = switch (body) {
+                case ApiVersionsRequest versions ->
+                    ready(port.apis.describe(
+                            versions.hasUnsupportedRequestVersion() ? Errors.UNSUPPORTED_VERSION : Errors.NONE));
+                case SaslHandshakeRequest handshake -> ready(authentication.handshake(handshake));
+                case SaslAuthenticateRequest token -> {
+                    login = authentication.logIn(token.data().authBytes());
+                    yield ready(new SaslAuthenticateResponse(login));
+                }
+                default -> dispatch(header, body, authentication, memory);
+            };
+        } catch (RuntimeException | Error e) {
+            memory.close();
+            throw e;
+        }
+        sendInOrder(header.toResponseHeader(), body.version(), response, memory);
+        if (login != null) {
+            awaitResponses(0);
+            requireLoggedIn(login);
+        }
+        return response;
+    }
+
+    private static void requireLoggedIn(SaslAuthenticateResponseData login) {
+        if (login.errorCode() != Errors.NONE.code()) {
+            throw new CloseConnectionException(login.errorMessage());
+        }
+    }
+
+    private CompletableFuture<Optional<AbstractResponse>> dispatch(
+            RequestHeader header,
+            AbstractRequest body,
+            KafkaAuthentication authentication,
+            MemoryBudget.Reservation memory) {
+        String name = header.apiKey().name;
+        ApiException failure;
+        try {
+            Caller caller = authentication.admit();
+            String connection = remote.toString();
+            var call = new CallContext(
+                    name, caller, new Source(socket, connection, header.clientId()), OptionalLong.empty());
+            SecurityProtocol protocol = port.usesTls ? SecurityProtocol.SSL : SecurityProtocol.PLAINTEXT;
+            var context = new RequestContext(
+                    header,
+                    connection,
+                    remote.getAddress(),
+                    new KafkaPrincipal(KafkaPrincipal.USER_TYPE, caller.who().toString()),
+                    ListenerName.forSecurityProtocol(protocol),
+                    protocol,
+                    ClientInformation.EMPTY,
+                    false);
+            return port.apis.handle(
+                    new KafkaRequest<>(body, context, call, external, () -> !channel.isActive(), memory));
+        } catch (AccessRefusedException e) {
+            Errors error = body instanceof MetadataRequest
+                    ? Errors.TOPIC_AUTHORIZATION_FAILED
+                    : Errors.CLUSTER_AUTHORIZATION_FAILED;
+            failure = error.exception(socket.refused(name, e));
+        } catch (ServiceException e) {
+            failure = KafkaErrors.of(e).exception(e.getMessage());
+        } catch (ApiException e) {
+            failure = e;
+        }
+        AbstractResponse response = body.getErrorResponse(failure);
+        // Neither a Produce with acks=0 nor a Metadata for all topics has a place for an error.
+        if (response == null || (body instanceof MetadataRequest metadata && metadata.isAllTopics())) {
+            throw new CloseConnectionException(String.valueOf(failure.getMessage()));
+        }
+        return ready(response);
+    }
+
+    private static CompletableFuture<Optional<AbstractResponse>> ready(AbstractResponse response) {
+        return CompletableFuture.completedFuture(Optional.of(response));
+    }
+
+    /** Encodes in the event loop, because the result of an append arrives in the thread that applies entries. */
+    private void sendInOrder(
+            ResponseHeader header,
+            short version,
+            CompletableFuture<Optional<AbstractResponse>> response,
+            MemoryBudget.Reservation memory) {
+        var inTurn = responses.isEmpty() ? response : responses.getLast().done.thenCompose(_ -> response);
+        var sent = inTurn.thenComposeAsync(
+                        body -> body.isEmpty()
+                                ? CompletableFuture.<Void>completedFuture(null)
+                                : write(header, body.get().data(), version, memory),
+                        channel.eventLoop())
+                .whenComplete((_, failure) -> {
+                    memory.close();
+                    if (failure != null && channel.isOpen()) {
+                        port.warnings.warn("closed the Kafka connection of " + socket.address() + ": "
+                                + ServiceException.unwrap(failure).getMessage());
+                        close();
+                    }
+                });
+        responses.add(new Transfer(sent, memory));
+    }
+
+    private CompletableFuture<Void> write(
+            ResponseHeader header, ApiMessage body, short version, MemoryBudget.Reservation memory) {
+        var cache = new ObjectSerializationCache();
+        int size = Integer.BYTES + header.data().size(cache, header.headerVersion()) + body.size(cache, version);
+        memory.resize(size);
+        ByteBuf frame = channel.alloc().directBuffer(size);
+        try {
+            var out = new ByteBufferAccessor(frame.nioBuffer(0, size));
+            out.writeInt(size - Integer.BYTES);
+            header.data().write(out, cache, header.headerVersion());
+            body.write(out, cache, version);
+        } catch (RuntimeException e) {
+            frame.release();
+            throw e;
+        }
+        var written = new CompletableFuture<Void>();
+        var _ = channel.writeAndFlush(frame.writerIndex(size))
+                .addListener(ChannelFutureListener.CLOSE_ON_FAILURE)
+                .addListener(_ -> written.complete(null));
+        return written;
+    }
+
+    private void awaitResponses(int mostPending) throws ExecutionException, InterruptedException {
+        while (responses.size() > mostPending
+                || (!responses.isEmpty() && responses.getFirst().done.isDone())) {
+            await(responses.removeFirst(), "read its response");
+        }
+    }
+
+    private static void await(Transfer transfer, String what) throws ExecutionException, InterruptedException {
+        long step = CONTENDED_TRANSFER_TIME.toSeconds();
+        for (long seconds = step; ; seconds += step) {
+            try {
+                transfer.done.get(step, TimeUnit.SECONDS);
+                return;
+            } catch (TimeoutException e) {
+                if (transfer.memory.blocksOthers() || seconds >= TRANSFER_TIME.toSeconds()) {
+                    throw new CloseConnectionException("the client did not " + what + " within " + seconds + " s");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+package io.walnut.node.kafka.wire;
+
+import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
+import io.grpc.netty.shaded.io.netty.channel.Channel;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFactory;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.PortThreads;
+import io.walnut.node.net.RateLimitedWarnings;
+import io.walnut.node.security.AccessControl;
+import java.io.IOException;
+
+/** Listens on the Kafka port, and on the external one if it is configured. Both share their limits. Thread-safe. */
+public final class KafkaPort implements AutoCloseable {
+    final Apis apis;
+    final NodeMetrics metrics;
+    final MemoryBudget requestMemory;
+    final MemoryBudget responseMemory;
+    final boolean usesTls;
+    final RateLimitedWarnings warnings = new RateLimitedWarnings(KafkaPort.class);
+    private final ConnectionGate gate;
+    private final PortThreads threads =
+            new PortThreads("kafka-port", Runtime.getRuntime().availableProcessors());
+
+    private KafkaPort(NodeConfig config, Apis apis, AccessControl access, NodeMetrics metrics) {
+        this.apis = apis;
+        this.metrics = metrics;
+        this.usesTls = access.usesTls();
+        // Records exist in both encodings for a while, so they take about twice their budget.
+        long budgetBytes = Runtime.getRuntime().maxMemory() / 16;
+        this.requestMemory = new MemoryBudget(budgetBytes, metrics.kafkaHeldBytes);
+        this.responseMemory = new MemoryBudget(budgetBytes, metrics.kafkaHeldBytes);
+        this.gate =
+                new ConnectionGate(access, "kafka", "kafka", config.security().connections());
+    }
+
+    public static KafkaPort open(NodeConfig config, Apis apis, AccessControl access, NodeMetrics metrics)
+            throws IOException {
+        KafkaPort port = new KafkaPort(config, apis, access, metrics);
+        try {
+            port.listen(config.bindHost(), config.kafka().port(), false);
+            if (config.kafka().externalPort() != 0) {
+                port.listen(config.bindHost(), config.kafka().externalPort(), true);
+            }
+            return port;
+        } catch (IOException | RuntimeException e) {
+            port.close();
+            throw e;
+        }
+    }
+
+    private void listen(String host, int port, boolean external) throws IOException {
+        ChannelFactory<ServerChannel> listeners = PortThreads::newListener;
+        ChannelFuture bound = new ServerBootstrap()
+                .group(threads.group())
+                .channelFactory(listeners)
+                .option(ChannelOption.SO_REUSEADDR, true)
+                .childOption(ChannelOption.SO_KEEPALIVE, true)
+                .childHandler(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        new KafkaConnection(KafkaPort.this, channel, gate.accept(channel), external).start();
+                    }
+                })
+                .bind(host, port)
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            throw new IOException(
+                    "cannot open the Kafka port " + port + " on " + host + ": "
+                            + bound.cause().getMessage(),
+                    bound.cause());
+        }
+    }
+
+    @Override
+    public void close() {
+        gate.close();
+        threads.close();
+    }
+}

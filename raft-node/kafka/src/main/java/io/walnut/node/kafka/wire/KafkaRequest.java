@@ -1,0 +1,37 @@
+package io.walnut.node.kafka.wire;
+
+import io.walnut.node.service.CallContext;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.RequestContext;
+
+/**
+ * A request of an authenticated client.
+ *
+ * @param external whether it came by the port for clients outside the cluster's network
+ * @param cancelled tells whether the connection has been closed
+ * @param responseMemory where a handler reserves the memory for a large response. It is released when the response has been sent
+ */
+public record KafkaRequest<T extends AbstractRequest>(
+        T body,
+        RequestContext context,
+        CallContext call,
+        boolean external,
+        BooleanSupplier cancelled,
+        MemoryBudget.Reservation responseMemory) {
+    /** Creates a request that has no connection to this node. */
+    public KafkaRequest(T body, RequestContext context, CallContext call, boolean external) {
+        this(
+                body,
+                context,
+                call,
+                external,
+                () -> false,
+                new MemoryBudget(Integer.MAX_VALUE, new LongAdder()).newReservation());
+    }
+
+    <U extends AbstractRequest> KafkaRequest<U> as(Class<U> type) {
+        return new KafkaRequest<>(type.cast(body), context, call, external, cancelled, responseMemory);
+    }
+}

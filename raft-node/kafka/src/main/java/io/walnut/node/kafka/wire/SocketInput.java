@@ -1,0 +1,111 @@
+package io.walnut.node.kafka.wire;
+
+import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
+import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
+import io.walnut.node.net.GatedConnection;
+import java.io.EOFException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes the bytes of a socket from its event loop to a thread that blocks. While that thread asks for nothing, the socket is read
+ * only a little ahead, so TCP slows the client down. Bytes that arrived before the socket was closed can still be read, because a
+ * producer with {@code acks=0} does not wait for anything.
+ */
+final class SocketInput extends ChannelInboundHandlerAdapter implements AutoCloseable {
+    private static final int READ_AHEAD_BYTES = 64 << 10;
+
+    private final GatedConnection socket;
+    private final Executor eventLoop;
+
+    // Guarded by this.
+    private final Queue<ByteBuf> received = new ArrayDeque<>();
+    private int receivedCapacity;
+    private @Nullable ByteBuffer target;
+    private CompletableFuture<?> filled = new CompletableFuture<>();
+    private boolean suspended;
+    private boolean ended;
+
+    SocketInput(GatedConnection socket, Executor eventLoop) {
+        this.socket = socket;
+        this.eventLoop = eventLoop;
+    }
+
+    /** Fills a buffer. The future fails if the input ends first. One call at a time may be pending. */
+    synchronized CompletableFuture<?> read(ByteBuffer buffer) {
+        target = buffer;
+        filled = new CompletableFuture<>();
+        transfer();
+        if (suspended && receivedCapacity <= READ_AHEAD_BYTES) {
+            eventLoop.execute(this::adjustReading);
+        }
+        return filled;
+    }
+
+    @Override
+    public synchronized void channelRead(ChannelHandlerContext context, Object message) {
+        ByteBuf bytes = (ByteBuf) message;
+        if (ended) {
+            bytes.release();
+            return;
+        }
+        received.add(bytes);
+        receivedCapacity += bytes.capacity();
+        transfer();
+        adjustReading();
+    }
+
+    private synchronized void adjustReading() {
+        boolean full = receivedCapacity > READ_AHEAD_BYTES;
+        if (suspended != full) {
+            suspended = full;
+            socket.suspendReading(full);
+        }
+    }
+
+    private void transfer() {
+        ByteBuffer buffer = target;
+        if (buffer == null) {
+            return;
+        }
+        while (buffer.hasRemaining() && !received.isEmpty()) {
+            ByteBuf first = received.element();
+            buffer.put(first.readSlice(Math.min(first.readableBytes(), buffer.remaining()))
+                    .nioBuffer());
+            if (!first.isReadable()) {
+                receivedCapacity -= first.capacity();
+                received.remove().release();
+            }
+        }
+        if (!buffer.hasRemaining()) {
+            target = null;
+            filled.complete(null);
+        } else if (ended) {
+            filled.completeExceptionally(new EOFException());
+        }
+    }
+
+    @Override
+    public synchronized void channelInactive(ChannelHandlerContext context) {
+        ended = true;
+        transfer();
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        var _ = context.close();
+    }
+
+    /** Discards what has not been read. */
+    @Override
+    public synchronized void close() {
+        ended = true;
+        received.forEach(ByteBuf::release);
+        received.clear();
+    }
+}
