@@ -53,8 +53,7 @@ final class LogMaintenance implements AutoCloseable {
                 config.limits().entryBytes(),
                 producers,
                 config.dataDir());
-        StateUpgrade upgrade = new StateUpgrade(group, leader, config.nodeId(), this::neededStateVersion);
-        repeatWhileLeader("upgrade the state", upgrade::poll);
+        repeatWhileLeader("upgrade the state", () -> leader.proposeStateVersion(neededStateVersion()));
         repeatWhileLeader("correct the time of the logs", this::correctTime);
     }
 

@@ -11,6 +11,7 @@ import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -76,15 +77,22 @@ final class KeyCompaction {
         this.keepDeletesMs = pages.index().policy(logId).keepDeletesMs();
     }
 
-    /** Compacts the log up to its present end. */
+    /** Compacts the log up to {@link LogIndex#compactableEnd}. */
     void run() throws IOException {
+        long end;
+        try {
+            end = pages.index().compactableEnd(logId, nowMs);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
         LogIndex.Span span = pages.index().span(logId, 0, 0).orElse(null);
         if (span == null) {
             return;
         }
         before = span.compaction();
-        long end = span.log().endOffset();
-        long records = end - span.log().startOffset() - before.removed().offsets();
+
+        long records =
+                end - span.log().startOffset() - before.removed().within(0, end).offsets();
         long clean = learnNewKeys(end);
         if (clean < end && hasSpaceToSort(records) && compactBySorting(end)) {
             return;

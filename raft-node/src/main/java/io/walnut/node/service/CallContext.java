@@ -101,7 +101,7 @@ public final class CallContext {
     public boolean may(ServiceOperation operation, String log) {
         return operation == ServiceOperation.LIST
                 ? !caller.visible("").isEmpty()
-                : caller.may(operation.permission, log);
+                : caller.may(operation.permissionOn(log), log);
     }
 
     /**
@@ -116,7 +116,7 @@ public final class CallContext {
             if (operation == ServiceOperation.LIST) {
                 caller.requireSomeLog();
             } else {
-                caller.require(operation.permission, log);
+                caller.require(operation.permissionOn(log), log);
             }
         } catch (AccessRefusedException e) {
             throw ServiceException.accessRefused(e, source.refused(name, e));

@@ -21,6 +21,14 @@ public interface LogLeader {
     void requireLeader() throws ServiceException;
 
     /**
+     * Returns when the state has at least this version. If it is older, switches the cluster to that version, which blocks for up to
+     * three seconds and rules out a return to an earlier release.
+     *
+     * @throws ServiceException with {@code REFUSED} if a member is too old, and with {@code UNAVAILABLE} if one does not answer
+     */
+    void requireStateVersion(int version) throws ServiceException;
+
+    /**
      * Appends a batch. Does not block. The future completes when the batch is applied, and therefore durable on a majority.
      *
      * @param deadlineNanos when to give up, as a value of {@link System#nanoTime}

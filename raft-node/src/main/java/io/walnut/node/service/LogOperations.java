@@ -5,10 +5,12 @@ import io.walnut.node.security.Scope;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
+import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -67,7 +69,7 @@ public final class LogOperations {
             ArgumentChecks.checkLogName(name);
             checkSettings(settings);
             leader.requireLeader();
-            return wait.forChange(call, leader.create(name, settings, ifAbsent));
+            return wait.forChange(call, leader.create(name, supported(settings), ifAbsent));
         });
     }
 
@@ -163,7 +165,7 @@ public final class LogOperations {
             throws ServiceException {
         return calls.run(call, ServiceOperation.ALTER, name, () -> {
             checkSettings(settings);
-            LogInfo log = change(call, name, new Command.Configure(0, name, logId, false, settings));
+            LogInfo log = change(call, name, new Command.Configure(0, name, logId, false, supported(settings)));
             return new Altered(log, descriptionAfterChange(name));
         });
     }
@@ -224,6 +226,17 @@ public final class LogOperations {
         ArgumentChecks.checkLogName(name);
         leader.requireLeader();
         return wait.forChange(call, leader.change(command));
+    }
+
+    /** Switches to the version of the state that the settings need. A lag of 0 needs none, because an older state has no other. */
+    private Map<Setting, Long> supported(Map<Setting, Long> settings) throws ServiceException {
+        Map<Setting, Long> kept = new HashMap<>(settings);
+        if (settings.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, 0L) != 0) {
+            leader.requireStateVersion(LogIndex.VERSION);
+        } else if (replica.stateVersion() < LogIndex.VERSION) {
+            kept.remove(Setting.MIN_COMPACTION_LAG_MS);
+        }
+        return kept;
     }
 
     private static void checkSettings(Map<Setting, Long> settings) throws ServiceException {

@@ -7,6 +7,8 @@ import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.ProducerPosition;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -20,6 +22,12 @@ import java.util.function.Consumer;
 public interface LogReplica {
     /** Returns the log, or empty if this node knows no log with that name. */
     Optional<LogInfo> find(String name);
+
+    /** Returns the log, or empty if this node knows no log with that id. */
+    Optional<LogInfo> find(long logId);
+
+    /** Returns a number that rises after each creation or deletion of a log. */
+    long catalogVersion();
 
     /** Returns the same as {@link #find}, with details that take longer to compute. */
     Optional<LogDetails> details(String name);
@@ -47,6 +55,15 @@ public interface LogReplica {
 
     /** Returns the policy of a log; none if the log is gone. */
     LogPolicy policy(long logId);
+
+    /** Returns the retention settings of a log; no limits if the log is gone. */
+    LogSettings settings(long logId);
+
+    /** See {@link LogIndex#attributes}. */
+    String attributes(long logId);
+
+    /** See {@link LogIndex#producer}. */
+    Optional<ProducerPosition> producer(long logId, long producerId);
 
     /** Returns the number of records between the start and the end of a log that compactions have removed. */
     long compactedRecords(long logId);

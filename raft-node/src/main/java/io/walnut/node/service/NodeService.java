@@ -43,7 +43,7 @@ public final class NodeService implements AutoCloseable {
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
-        this.producers = new ProducerOperations(leader, lookup, wait, calls);
+        this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
     }
 
     public AppendOperations appends() {

@@ -1,16 +1,20 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
+import java.util.Optional;
 
 /** Opens, removes and resolves the producers by which a log recognises retries. Thread-safe. */
 public final class ProducerOperations {
+    private final LogReplica replica;
     private final LogLeader leader;
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final CallRunner calls;
 
-    ProducerOperations(LogLeader leader, LogLookup lookup, BoundedWait wait, CallRunner calls) {
+    ProducerOperations(LogReplica replica, LogLeader leader, LogLookup lookup, BoundedWait wait, CallRunner calls) {
+        this.replica = replica;
         this.leader = leader;
         this.lookup = lookup;
         this.wait = wait;
@@ -57,5 +61,13 @@ public final class ProducerOperations {
                     lookup.atLeader(call, log, Command.ANY_LOG).id(), stamp.producerId(), stamp.epoch(), beganAt);
             return ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
         });
+    }
+
+    /**
+     * Returns what a log expects next from a producer, as far as this node has applied it. Empty if the log or the producer is unknown.
+     * Does not block. Checks no permission, so the result is for preparing an append, and not for the client.
+     */
+    public Optional<ProducerPosition> position(String log, long producerId) {
+        return replica.find(log).flatMap(found -> replica.producer(found.id(), producerId));
     }
 }

@@ -171,8 +171,16 @@ public abstract sealed class ServiceException extends Exception {
         /** For {@link Code#FENCED} and {@link Code#OFFSET_MISMATCH}. */
         public final long currentEpoch;
 
-        private Rejected(Result.Rejection rejection, long writerEpoch) {
+        /** More specific than the code. */
+        public final Result.Reason reason;
+
+        /** For {@link Code#OUT_OF_SEQUENCE} of a single batch: whether the log has never seen the producer, or has forgotten it. */
+        public final boolean unknownProducer;
+
+        private Rejected(Result.Rejection rejection, long writerEpoch, boolean unknownProducer) {
             super(codeOf(rejection.reason()), rejection.message() + advice(rejection.reason()));
+            this.reason = rejection.reason();
+            this.unknownProducer = unknownProducer;
             this.startOffset = rejection.startOffset();
             this.endOffset = rejection.endOffset();
             this.cursorOffset = rejection.reason() == Result.Reason.CURSOR_MOVED ? rejection.expected() : 0;
@@ -310,11 +318,15 @@ public abstract sealed class ServiceException extends Exception {
     }
 
     public static ServiceException rejected(Result.Rejection rejection) {
-        return new Rejected(rejection, 0);
+        return new Rejected(rejection, 0, false);
+    }
+
+    public static ServiceException unknownProducer(Result.Rejection rejection) {
+        return new Rejected(rejection, 0, true);
     }
 
     static ServiceException offsetMismatch(Result.Rejection rejection, long writerEpoch) {
-        return new Rejected(rejection, writerEpoch);
+        return new Rejected(rejection, writerEpoch, false);
     }
 
     /** Returns the advice for the client, which follows the message of the state machine. */
@@ -323,6 +335,8 @@ public abstract sealed class ServiceException extends Exception {
             case LOG_SEALED -> "; append to another log";
             case OUT_OF_SEQUENCE -> "; append through a new appender";
             case OFFSET_MISMATCH -> "; read what has been appended since, and try again";
+            case SERIES_CHANGED -> "; try again";
+            case UNKNOWN_TRANSACTION -> "; start a new producer";
             case CURSOR_MOVED -> "; continue from where it is";
             case CURSOR_LEASED -> "; try again when the lease is over, or let its owner end it";
             case LOG_NOT_FOUND,
@@ -333,6 +347,8 @@ public abstract sealed class ServiceException extends Exception {
                     FENCED,
                     ABORTED,
                     TOO_MANY_CURSORS,
+                    TRANSACTION_STATE,
+                    TRANSACTION_LIMIT,
                     TOO_MANY_PRODUCERS -> "";
         };
     }
@@ -350,6 +366,8 @@ public abstract sealed class ServiceException extends Exception {
             case INVALID_NAME, MALFORMED, ABORTED, TOO_MANY_CURSORS, TOO_MANY_PRODUCERS -> Code.INVALID_ARGUMENT;
             case OUT_OF_SEQUENCE -> Code.OUT_OF_SEQUENCE;
             case FENCED -> Code.FENCED;
+            case SERIES_CHANGED -> Code.UNAVAILABLE;
+            case UNKNOWN_TRANSACTION, TRANSACTION_STATE, TRANSACTION_LIMIT -> Code.REFUSED;
         };
     }
 }

@@ -22,6 +22,8 @@ public enum ServiceOperation {
     OPEN_PRODUCER(Permission.APPEND, false),
     RESOLVE_PRODUCER(Permission.APPEND, false),
     REMOVE_PRODUCER(Permission.APPEND, true),
+    /** Uses a transactional id. The name that is checked stands for the id, and is not that of a log. */
+    TRANSACT(Permission.APPEND, false),
     STATUS(Permission.STATUS, false),
     METRICS(Permission.METRICS, false),
     /** A call for operators that changes nothing. */
@@ -29,11 +31,23 @@ public enum ServiceOperation {
     /** Any other call for operators. */
     CHANGE_CLUSTER(Permission.ADMIN, true);
 
+    /** The logs below this prefix hold the state of the Kafka port. */
+    static final String INTERNAL_PREFIX = "_kafka/";
+
     final Permission permission;
     final boolean audited;
 
     ServiceOperation(Permission permission, boolean audited) {
         this.permission = permission;
         this.audited = audited;
+    }
+
+    /** Returns the permission that this operation needs on a log. Only admins may change internal logs. */
+    Permission permissionOn(String log) {
+        return switch (permission) {
+            case APPEND, CREATE, ALTER, TRIM, DELETE ->
+                this != TRANSACT && log.startsWith(INTERNAL_PREFIX) ? Permission.ADMIN : permission;
+            case READ, CONSUME, DESCRIBE, METRICS, STATUS, ADMIN -> permission;
+        };
     }
 }

@@ -18,6 +18,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayDeque;
@@ -190,6 +191,34 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
         lookups.merge(name, 1, Integer::sum);
         return Optional.ofNullable(logs.get(name));
     }
+
+    @Override
+    public synchronized Optional<LogInfo> find(long logId) {
+        return logs.values().stream().filter(log -> log.id() == logId).findFirst();
+    }
+
+    @Override
+    public synchronized long catalogVersion() {
+        return 2 * lastId - logs.size();
+    }
+
+    @Override
+    public synchronized LogSettings settings(long logId) {
+        return LogSettings.KEEP_ALL;
+    }
+
+    @Override
+    public synchronized String attributes(long logId) {
+        return "";
+    }
+
+    @Override
+    public synchronized Optional<ProducerPosition> producer(long logId, long producerId) {
+        return Optional.empty();
+    }
+
+    @Override
+    public void requireStateVersion(int version) {}
 
     @Override
     public synchronized List<LogInfo> list(String prefix, String after, int limit) {

@@ -5,6 +5,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** A change of the named logs, stored in a WAL record. {@link CommandCodec} describes the encoding. */
 public sealed interface Command {
@@ -241,6 +242,39 @@ public sealed interface Command {
         }
     }
 
+    /**
+     * Creates the logs {@code name/0} to {@code name/(count - 1)}. Rejected if one of them, {@code name/count} or {@code name} exists.
+     * The result of each command for a series describes its first log.
+     *
+     * @param attributes the {@linkplain LogIndex#attributes attributes} of the first log
+     */
+    record CreateSeries(long timestampMs, String name, int count, Map<Setting, Long> settings, String attributes)
+            implements Command {
+        public CreateSeries {
+            settings = Map.copyOf(settings);
+        }
+    }
+
+    /** Adds logs to a series. They get the settings of its first log. */
+    record GrowSeries(long timestampMs, LogSeries series, int newCount) implements Command {}
+
+    /**
+     * Changes some settings of all logs of a series.
+     *
+     * @param attributes the new attributes of the first log, or null to keep them
+     */
+    record ConfigureSeries(
+            LogSeries series,
+            Map<Setting, Long> changes,
+            @Nullable String attributes) implements Command {
+        public ConfigureSeries {
+            changes = Map.copyOf(changes);
+        }
+    }
+
+    /** Deletes all logs of a series. */
+    record DeleteSeries(LogSeries series) implements Command {}
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -253,9 +287,11 @@ public sealed interface Command {
     /** Returns the version that the state must have for this command. */
     default int stateVersion() {
         return switch (this) {
+            case Configure configure when configure.changes().containsKey(Setting.MIN_COMPACTION_LAG_MS) -> 3;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
+            case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
         };
     }
 

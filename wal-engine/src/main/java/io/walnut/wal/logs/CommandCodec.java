@@ -24,6 +24,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -53,6 +54,10 @@ import java.util.TreeMap;
  *  resolve        | 1 | 18 | log id u64 | producer id u64 | epoch u32 | began at i64 |
  *  rewind         | 1 | 19 | timestamp i64 |
  *  forget         | 1 | 21 | timestamp i64 | idle ms i64 | logs u32 | log id u64 ... |
+ *  create series  | 1 | 22 | timestamp i64 | name | count i32 | changes | attributes |
+ *  grow series    | 1 | 23 | timestamp i64 | series | new count i32 |
+ *  change series  | 1 | 24 | series | changes | has attributes u8 | attributes, if so |
+ *  delete series  | 1 | 25 | series |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -60,6 +65,8 @@ import java.util.TreeMap;
  *  condition  expected offset i64 | writer epoch i64
  *  move       log id u64 | expected offset i64 | offset i64 | lease epoch i64 | cursor name
  *  settings   age ms i64 | records i64 | bytes i64 | idle ms i64
+ *  series     first log id u64 | count i32 | name
+ *  changes    count u8 | (setting u8 | value i64) ...
  *  name       length u16 | UTF-8
  * </pre>
  */
@@ -108,6 +115,30 @@ final class CommandCodec {
                 Bytes.putString(target, cursor);
                 yield target.flip();
             }
+            case Command.CreateSeries create ->
+                new FieldWriter(22)
+                        .i64(create.timestampMs())
+                        .text(create.name())
+                        .i32(create.count())
+                        .changes(create.settings())
+                        .text(create.attributes())
+                        .finish();
+            case Command.GrowSeries(long timestampMs, LogSeries series, int newCount) ->
+                new FieldWriter(23)
+                        .i64(timestampMs)
+                        .series(series)
+                        .i32(newCount)
+                        .finish();
+            case Command.ConfigureSeries configure -> {
+                String attributes = configure.attributes();
+                FieldWriter fields = new FieldWriter(24)
+                        .series(configure.series())
+                        .changes(configure.changes())
+                        .flag(attributes != null);
+                yield (attributes == null ? fields : fields.text(attributes)).finish();
+            }
+            case Command.DeleteSeries(LogSeries series) ->
+                new FieldWriter(25).series(series).finish();
             case Append append -> append(append);
             case Configure configure -> configure(configure);
             case Expire(long timestampMs, List<Long> logIds) -> {
@@ -182,13 +213,13 @@ final class CommandCodec {
     }
 
     private static ByteBuffer configure(Configure configure) {
-        Map<Setting, Long> changes = new TreeMap<>(configure.changes());
-        return named(15, 8 + 8 + 1 + 1 + (1 + 8) * changes.size(), configure.name(), target -> {
-            target.putLong(configure.timestampMs()).putLong(configure.logId());
-            target.put((byte) (configure.create() ? 1 : 0)).put((byte) changes.size());
-            changes.forEach(
-                    (setting, value) -> target.put((byte) setting.number).putLong(value));
-        });
+        return new FieldWriter(15)
+                .i64(configure.timestampMs())
+                .i64(configure.logId())
+                .flag(configure.create())
+                .changes(configure.changes())
+                .text(configure.name())
+                .finish();
     }
 
     private static ByteBuffer compact(Compact compact) {
@@ -279,5 +310,61 @@ final class CommandCodec {
                 .putLong(settings.maxRecords())
                 .putLong(settings.maxBytes())
                 .putLong(settings.idleSealMs());
+    }
+
+    /** Writes a small command into a buffer that grows. */
+    private static final class FieldWriter {
+        private ByteBuffer target;
+
+        FieldWriter(int kind) {
+            target = allocate(kind, 64);
+        }
+
+        private ByteBuffer room(int bytes) {
+            if (target.remaining() < bytes) {
+                target = ByteBuffer.allocate(2 * target.capacity() + bytes)
+                        .order(ByteOrder.LITTLE_ENDIAN)
+                        .put(target.flip());
+            }
+            return target;
+        }
+
+        FieldWriter flag(boolean value) {
+            room(1).put((byte) (value ? 1 : 0));
+            return this;
+        }
+
+        FieldWriter i32(int value) {
+            room(4).putInt(value);
+            return this;
+        }
+
+        FieldWriter i64(long value) {
+            room(8).putLong(value);
+            return this;
+        }
+
+        FieldWriter text(String value) {
+            byte[] text = Bytes.text(value);
+            Bytes.putString(room(2 + text.length), text);
+            return this;
+        }
+
+        FieldWriter series(LogSeries series) {
+            return i64(series.firstLogId()).i32(series.count()).text(series.name());
+        }
+
+        FieldWriter changes(Map<Setting, Long> changes) {
+            room(1).put((byte) changes.size());
+            new TreeMap<>(changes)
+                    .forEach((setting, value) ->
+                            room(1 + 8).put((byte) setting.number).putLong(value));
+            return this;
+        }
+
+        ByteBuffer finish() {
+            return ByteBuffer.wrap(Arrays.copyOf(target.array(), target.position()))
+                    .order(ByteOrder.LITTLE_ENDIAN);
+        }
     }
 }

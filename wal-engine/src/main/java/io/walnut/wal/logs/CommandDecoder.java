@@ -23,6 +23,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
@@ -119,8 +120,45 @@ final class CommandDecoder {
                 }
                 yield new Command.ForgetProducers(first, idleMs, logIds(bytes));
             }
+            case 22 ->
+                new Command.CreateSeries(
+                        first, bytes.string(), seriesCount(bytes, 1), changes(bytes), attributes(bytes));
+            case 23 -> {
+                LogSeries series = series(bytes.i64(), bytes, 1);
+                yield new Command.GrowSeries(first, series, seriesCount(bytes, series.count() + 1L));
+            }
+            case 24 ->
+                new Command.ConfigureSeries(
+                        series(first, bytes, 0), changes(bytes), flag(bytes) ? attributes(bytes) : null);
+            case 25 -> new Command.DeleteSeries(series(first, bytes, 0));
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
+    }
+
+    private static LogSeries series(long firstLogId, Bytes bytes, int least) throws MalformedException {
+        int count = within("the size of a series", bytes.i32(), least, Integer.MAX_VALUE);
+        return new LogSeries(bytes.string(), firstLogId, count);
+    }
+
+    private static int seriesCount(Bytes bytes, long least) throws MalformedException {
+        return within("the new size of a series", bytes.i32(), least, LogSeries.MAX_LOGS);
+    }
+
+    private static String attributes(Bytes bytes) throws MalformedException {
+        return text("the attributes", bytes, 0, LogSeries.MAX_ATTRIBUTE_BYTES);
+    }
+
+    private static String text(String what, Bytes bytes, int leastBytes, int mostBytes) throws MalformedException {
+        String text = bytes.string();
+        int _ = within("the length of " + what, text.getBytes(StandardCharsets.UTF_8).length, leastBytes, mostBytes);
+        return text;
+    }
+
+    private static int within(String what, int value, long least, long most) throws MalformedException {
+        if (value < least || value > most) {
+            throw new MalformedException("command: " + what + " is " + value + ", expected " + least + " to " + most);
+        }
+        return value;
     }
 
     private static List<Long> logIds(Bytes bytes) throws MalformedException {

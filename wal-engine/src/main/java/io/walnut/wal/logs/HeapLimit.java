@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,10 +39,26 @@ public record HeapLimit(long bytes) {
 
     /** Returns the kind of state for which there is no room, or empty if the command may be written. */
     public Optional<Kind> refuses(LogIndex index, Command command) {
-        HeapUsage usage = index.heapUsage();
+        HeapUsage usage = index.heapUsage().plusLogBytes(seriesBytes(index, command));
         return usage.bytes() < bytes
                 ? Optional.empty()
                 : Optional.ofNullable(new Check(index, usage, bytes).refuses(command));
+    }
+
+    /** A command for a series can add tens of megabytes, so it is judged by the usage that it would lead to. */
+    private static long seriesBytes(LogIndex index, Command command) {
+        return switch (command) {
+            case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
+            case Command.GrowSeries(long _, LogSeries series, int newCount) ->
+                HeapMeter.seriesBytes(series.name(), newCount - series.count());
+            case Command.ConfigureSeries(LogSeries series, var _, var _) ->
+                HeapMeter.extrasBytes(IntStream.range(0, Math.max(1, series.count()))
+                        .mapToObj(number -> index.log(series.logName(number)))
+                        .takeWhile(Objects::nonNull)
+                        .filter(log -> log != null && !log.hasExtras())
+                        .count());
+            default -> 0;
+        };
     }
 
     /** Returns the kind of state for which there is no room, or empty if the batch may be written. */
@@ -60,6 +77,9 @@ public record HeapLimit(long bytes) {
                 case Command.Create create -> create(create.name());
                 case Command.Configure configure when configure.create() -> create(configure.name());
                 case Command.Configure configure -> addExtras(index.log(configure.name()));
+                case Command.CreateSeries create -> create(create.name() + "/0");
+                case Command.GrowSeries _ -> add(Kind.LOGS);
+                case Command.ConfigureSeries configure -> configure(configure);
                 case Command.Alter alter -> addExtras(index.log(alter.name()));
                 case Command.Fence fence -> addExtras(index.log(fence.name()));
                 case Command.Append append -> first(append.items(), this::append);
@@ -79,6 +99,7 @@ public record HeapLimit(long bytes) {
                 case Command.Seal _,
                         Command.Trim _,
                         Command.Delete _,
+                        Command.DeleteSeries _,
                         Command.Expire _,
                         Command.Retain _,
                         Command.ForgetProducers _,
@@ -105,6 +126,15 @@ public record HeapLimit(long bytes) {
 
         private @Nullable Kind create(String name) {
             return index.log(name) == null ? add(Kind.LOGS) : null;
+        }
+
+        private @Nullable Kind configure(Command.ConfigureSeries configure) {
+            LogState first = index.log(configure.series().logName(0));
+            String attributes = configure.attributes();
+            boolean longer = first != null
+                    && attributes != null
+                    && attributes.length() > first.attributes().length();
+            return longer || seriesBytes(index, configure) > 0 ? grow(Kind.LOGS) : null;
         }
 
         private @Nullable Kind addExtras(@Nullable LogState log) {

@@ -57,6 +57,16 @@ final class HeapMeter {
                 : 24 + arrayBytes(text.chars().allMatch(c -> c < 256) ? text.length() : 2 * text.length());
     }
 
+    /** Returns about the heap that this many new logs of a series take, if they have settings. */
+    static long seriesBytes(String name, long logs) {
+        return logs * (LOG_BYTES + arrayBytes(name.length() + "/99999".length()) + EXTRAS_BYTES);
+    }
+
+    /** Returns the heap that the first settings of this many logs take. */
+    static long extrasBytes(long logs) {
+        return logs * EXTRAS_BYTES;
+    }
+
     /** Must be called before a command creates, changes or deletes the log with this id. */
     void beforeChange(long id) {
         if (changing.add(id)) {
@@ -79,7 +89,7 @@ final class HeapMeter {
                     * (LOG_BYTES
                             + arrayBytes(log.nameBytes.length)
                             + (log.endOffset() > 0 ? FIRST_BATCH_BYTES : 0)
-                            + (log.hasExtras() ? EXTRAS_BYTES : 0));
+                            + (log.hasExtras() ? EXTRAS_BYTES + stringBytes(log.attributes()) : 0));
             producerCount += (long) sign * log.producerCount();
             producerBytes += sign * log.producerBytes();
             if (log.hasExtras()) {

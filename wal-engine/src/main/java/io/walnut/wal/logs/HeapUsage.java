@@ -36,4 +36,8 @@ public record HeapUsage(Amount logs, Amount cursors, Amount producers, Amount co
     public long bytes() {
         return logs.bytes + cursors.bytes + producers.bytes + compactedRanges.bytes + batches.bytes;
     }
+
+    HeapUsage plusLogBytes(long more) {
+        return new HeapUsage(new Amount(logs.count, logs.bytes + more), cursors, producers, compactedRanges, batches);
+    }
 }

@@ -29,8 +29,9 @@ import org.jspecify.annotations.Nullable;
  *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
- *            4 policy, 8 filed
+ *            4 policy, 8 filed, 16 attributes
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
+ *            | if attributes are flagged: compaction lag ms v | attributes u16 + UTF-8
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one
  *  filed     first LSN v | last LSN v | first timestamp v | bytes v
@@ -63,6 +64,7 @@ final class Image {
     static final int EXTRAS = 2;
     static final int POLICY = 4;
     static final int FILED = 8;
+    static final int ATTRIBUTES = 16;
     private static final int BUFFER_BYTES = 1 << 16;
     static final BatchLocation NO_BATCH = new BatchLocation(0, 0, 0, 0, 0, 0);
 
@@ -166,6 +168,8 @@ final class Image {
                 || !details.cursors().isEmpty();
         boolean policy =
                 !log.policy().equals(LogPolicy.NONE) || !log.compaction().equals(Compaction.NONE);
+        boolean attributes =
+                log.policy().minCompactionLagMs() != 0 || !log.attributes().isEmpty();
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -175,7 +179,8 @@ final class Image {
         out.writeByte((info.sealed() ? SEALED : 0)
                 | (extras ? EXTRAS : 0)
                 | (policy ? POLICY : 0)
-                | (filed != null ? FILED : 0));
+                | (filed != null ? FILED : 0)
+                | (attributes ? ATTRIBUTES : 0));
         putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};
         try {
@@ -203,6 +208,10 @@ final class Image {
         }
         if (policy) {
             writePolicy(out, log.policy(), log.compaction());
+        }
+        if (attributes) {
+            putVarint(out, log.policy().minCompactionLagMs());
+            putText(out, log.attributes());
         }
     }
 

@@ -198,7 +198,10 @@ final class ImageReader {
                 || flags
                         > (version == 1
                                 ? SEALED
-                                : SEALED | EXTRAS | (version > 2 ? POLICY : 0) | (version > 3 ? Image.FILED : 0))) {
+                                : SEALED
+                                        | EXTRAS
+                                        | (version > 2 ? POLICY : 0)
+                                        | (version > 3 ? Image.FILED | Image.ATTRIBUTES : 0))) {
             throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
@@ -221,6 +224,10 @@ final class ImageReader {
             log.restorePolicy(
                     new LogPolicy(in.varint() != 0, in.varint(), in.varint(), in.varint(), in.varint(), in.varint()),
                     new Compaction(readRanges(in), in.varint(), in.varint(), in.varint()));
+        }
+        if ((flags & Image.ATTRIBUTES) != 0) {
+            log.configure(Map.of(LogPolicy.Setting.MIN_COMPACTION_LAG_MS, in.varint()));
+            log.setAttributes(new String(in.text(), StandardCharsets.UTF_8));
         }
         if (!log.hasAllBut(log.compaction().removed())) {
             throw new MalformedException(

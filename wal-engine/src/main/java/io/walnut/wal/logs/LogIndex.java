@@ -60,6 +60,7 @@ public final class LogIndex {
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
     private final BatchCommands batches = new BatchCommands(byId, needed, cursors, batchesInHeap);
+    private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
@@ -78,6 +79,7 @@ public final class LogIndex {
     private volatile long lastTimestampMs; // as stored; see Rewinds
     private volatile Rewinds rewinds = Rewinds.NONE;
     private volatile int version = 1;
+    private volatile long catalogVersion;
     private boolean lacksLayers; // from the loading of an image with layers until the maintenance is attached
 
     /** The latest version of the state that this program supports. {@link Command#stateVersion} says what needs it. */
@@ -122,6 +124,7 @@ public final class LogIndex {
         begunLsn = lsn;
         Result result = execute(lsn, command);
         nextLsn = lsn + 1;
+        updateCatalogVersion();
         for (LogState log : byId.changed) {
             reschedule(log);
             for (Listener listener : listeners) {
@@ -133,6 +136,11 @@ public final class LogIndex {
             wakeMaintenance.run();
         }
         return result;
+    }
+
+    private void updateCatalogVersion() {
+        long created = nextLogId - 1;
+        catalogVersion = created + (created - size());
     }
 
     private void reschedule(LogState log) {
@@ -175,6 +183,10 @@ public final class LogIndex {
                 case ResolveProducer resolve -> batches.resolve(resolve);
                 case Lease lease -> cursors.lease(lsn, lease);
                 case Configure configure -> configure(configure);
+                case Command.CreateSeries create -> series.create(create);
+                case Command.GrowSeries grow -> series.grow(grow);
+                case Command.ConfigureSeries configure -> series.configure(configure);
+                case Command.DeleteSeries delete -> series.delete(delete.series());
                 case Expire expire -> expire(expire);
                 case Retain retain -> retain(retain);
                 case Compact compact -> compact(compact.logId(), compact);
@@ -215,13 +227,26 @@ public final class LogIndex {
         }
         LogState existing = byName.get(name);
         if (existing != null) {
-            return rejected(Reason.LOG_EXISTS, "log '" + name + "' already exists", existing, 0);
+            return exists(existing);
         }
-        LogState log = new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
+        LogState log = newLog(name, timestampMs);
         setUp.accept(log);
+        publish(log);
+        return done(log);
+    }
+
+    /** Returns a log with the next id. Readers do not find it before {@link #publish}. */
+    LogState newLog(String name, long timestampMs) {
+        return new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
+    }
+
+    void publish(LogState log) {
         byId.create(log);
         byName.put(log);
-        return done(log);
+    }
+
+    static Result exists(LogState log) {
+        return rejected(Reason.LOG_EXISTS, "log '" + log.name() + "' already exists", log, 0);
     }
 
     private Result configure(Configure configure) {
@@ -294,7 +319,7 @@ public final class LogIndex {
         return done(log);
     }
 
-    private Result delete(LogState log) {
+    Result delete(LogState log) {
         Result deleted = done(log);
         byName.remove(log);
         byId.remove(log);
@@ -389,7 +414,7 @@ public final class LogIndex {
         return rewinds.needsTick(lastTimestampMs, nowMs);
     }
 
-    private Result withLog(String name, long logId, Function<LogState, Result> change) {
+    Result withLog(String name, long logId, Function<LogState, Result> change) {
         Optional<String> problem = LogName.problem(name); // a valid name is short enough for the messages below
         if (problem.isPresent()) {
             return rejected(Reason.INVALID_NAME, problem.get());
@@ -407,7 +432,7 @@ public final class LogIndex {
         return change.apply(Objects.requireNonNull(byId.forChange(log.id)));
     }
 
-    private static Result done(LogState log) {
+    static Result done(LogState log) {
         return new Result.Done(log.info());
     }
 
@@ -428,6 +453,16 @@ public final class LogIndex {
     /** Returns the log of that name, if it exists. */
     public Optional<LogInfo> describe(String name) {
         return Optional.ofNullable(byName.get(name)).map(LogState::info).map(info -> rewinds.visible(info));
+    }
+
+    /** Returns the log with that id, if it exists. */
+    public Optional<LogInfo> describe(long logId) {
+        return Optional.ofNullable(byId.get(logId)).map(LogState::info).map(info -> rewinds.visible(info));
+    }
+
+    /** Returns the number of creations and deletions of logs so far. It rises when such a command has been applied completely. */
+    public long catalogVersion() {
+        return catalogVersion;
     }
 
     /** Returns the same as {@link #describe}, with details that take longer to compute. */
@@ -581,6 +616,27 @@ public final class LogIndex {
         return log == null ? LogPolicy.NONE : log.policy();
     }
 
+    /** Returns the retention settings of a log; no limits if the log does not exist. */
+    public LogSettings settings(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? LogSettings.KEEP_ALL : log.settings();
+    }
+
+    /** Returns the text that a protocol has stored with a log, or an empty one. The index does not interpret it. */
+    public String attributes(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? "" : log.attributes();
+    }
+
+    /** Returns what a log expects next from a producer. Empty if the log does not exist or does not know the producer. */
+    public Optional<ProducerPosition> producer(long logId, long producerId) {
+        LogState log = byId.get(logId);
+        return log == null
+                ? Optional.empty()
+                : log.readProducers(producers -> Optional.ofNullable(producers.get(producerId))
+                        .map(known -> new ProducerPosition(known.epoch, known.nextSequence)));
+    }
+
     /** Returns the ids of all logs, in ascending order. */
     public List<Long> ids() {
         List<Long> ids = new ArrayList<>();
@@ -648,7 +704,30 @@ public final class LogIndex {
 
     /** Returns the ids of the logs that are to be compacted at a time. */
     public List<Long> dueToBeCompacted(long nowMs) {
-        return compactions.search(nowMs, rewinds, log -> log.compactionDueMs(nowMs));
+        return compactions.search(nowMs, rewinds, log -> log.compactionDueMs(nowMs)).stream()
+                .filter(logId -> isCompactablePartDue(logId, nowMs))
+                .toList();
+    }
+
+    /** Without this check, records that may not be compacted yet would cause one useless compaction after the other. */
+    private boolean isCompactablePartDue(long logId, long nowMs) {
+        try {
+            long compactable = compactableEnd(logId, nowMs);
+            return read(logId, log -> {
+                        long start = log.info().startOffset();
+                        long end = Math.max(start, compactable);
+                        return log.compaction().within(start, end).isDue(start, end, nowMs);
+                    })
+                    .orElse(false);
+        } catch (UncheckedIOException e) {
+            return false; // the maintenance reports the file, and the other logs go on
+        }
+    }
+
+    /** Returns the offset at which a compaction must stop because of the log's compaction lag; 0 if the log does not exist. */
+    public long compactableEnd(long logId, long nowMs) {
+        long lagMs = policy(logId).minCompactionLagMs();
+        return (lagMs == 0 ? describe(logId).map(LogInfo::endOffset) : offsetAt(logId, nowMs - lagMs + 1)).orElse(0L);
     }
 
     /** Returns the lowest LSN that any log needs for its records, or {@link #NEEDS_NONE}. The WAL may be trimmed below it. */
@@ -741,6 +820,7 @@ public final class LogIndex {
         index.nextLogId = header.nextLogId();
         index.lastTimestampMs = header.lastTimestampMs();
         index.rewinds = header.rewinds();
+        index.updateCatalogVersion();
         return index;
     }
 
@@ -766,6 +846,7 @@ public final class LogIndex {
         if (lacksLayers) {
             byId.layers.load(withDirectory.directory(), (_, log) -> restore(log), nextLogId);
             lacksLayers = false;
+            updateCatalogVersion();
         }
         byId.layers.enable(heapBatches);
         replaceFiles(withDirectory);

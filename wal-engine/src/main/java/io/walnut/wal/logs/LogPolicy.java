@@ -8,6 +8,7 @@ import java.util.Map;
  * @param compactByKey whether {@link Command.Compact} may remove records
  * @param keepDeletesMs how long a compaction keeps deletes; 0 for the default
  * @param codec number of the codec for new batches; 0 for no compression
+ * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
  */
 public record LogPolicy(
         boolean compactByKey,
@@ -15,8 +16,20 @@ public record LogPolicy(
         long codec,
         long maxRecordBytes,
         long maxBytesPerSecond,
-        long maxAppendsPerSecond) {
+        long maxAppendsPerSecond,
+        long minCompactionLagMs) {
     public static final LogPolicy NONE = new LogPolicy(false, 0, 0, 0, 0, 0);
+
+    /** Creates a policy without a compaction lag. */
+    public LogPolicy(
+            boolean compactByKey,
+            long keepDeletesMs,
+            long codec,
+            long maxRecordBytes,
+            long maxBytesPerSecond,
+            long maxAppendsPerSecond) {
+        this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0);
+    }
 
     /** The parts of {@link LogSettings} and of a policy. Their numbers are part of the encoding of commands. */
     public enum Setting {
@@ -29,7 +42,9 @@ public record LogPolicy(
         COMPRESSION(7),
         MAX_RECORD_BYTES(8),
         MAX_BYTES_PER_SECOND(9),
-        MAX_APPENDS_PER_SECOND(10);
+        MAX_APPENDS_PER_SECOND(10),
+        /** Needs version 3 of the state. */
+        MIN_COMPACTION_LAG_MS(11);
 
         final int number;
 
@@ -54,6 +69,7 @@ public record LogPolicy(
                 changes.getOrDefault(Setting.COMPRESSION, codec),
                 changes.getOrDefault(Setting.MAX_RECORD_BYTES, maxRecordBytes),
                 changes.getOrDefault(Setting.MAX_BYTES_PER_SECOND, maxBytesPerSecond),
-                changes.getOrDefault(Setting.MAX_APPENDS_PER_SECOND, maxAppendsPerSecond));
+                changes.getOrDefault(Setting.MAX_APPENDS_PER_SECOND, maxAppendsPerSecond),
+                changes.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, minCompactionLagMs));
     }
 }

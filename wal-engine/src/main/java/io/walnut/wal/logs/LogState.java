@@ -50,6 +50,7 @@ final class LogState extends BatchIndex {
         LogPolicy policy = LogPolicy.NONE;
         Compaction compaction = Compaction.NONE;
         long writerEpoch;
+        String attributes = "";
     }
 
     LogState(long id, byte[] nameBytes, long createdMs) {
@@ -71,6 +72,7 @@ final class LogState extends BatchIndex {
             source.cursors.all().forEach(own.cursors::put);
             own.settings = source.settings;
             own.policy = source.policy;
+            own.attributes = source.attributes;
             own.compaction = source.compaction;
             own.writerEpoch = source.writerEpoch;
             extras = own;
@@ -364,6 +366,24 @@ final class LogState extends BatchIndex {
         }
         if (!changed.equals(policy())) {
             extras().policy = changed;
+        }
+    }
+
+    /** Gives a new log the settings and the policy of another one. */
+    synchronized void configureLike(LogState other) {
+        alter(other.settings());
+        if (!other.policy().equals(LogPolicy.NONE)) {
+            extras().policy = other.policy();
+        }
+    }
+
+    synchronized String attributes() {
+        return extras == null ? "" : extras.attributes;
+    }
+
+    synchronized void setAttributes(String attributes) {
+        if (!attributes.equals(attributes())) {
+            extras().attributes = attributes;
         }
     }
 

@@ -65,7 +65,15 @@ public sealed interface Result {
         TOO_MANY_CURSORS(11),
         CURSOR_MOVED(12),
         CURSOR_LEASED(13),
-        TOO_MANY_PRODUCERS(14);
+        TOO_MANY_PRODUCERS(14),
+        /** A {@link LogSeries} has another size than the command expected. */
+        SERIES_CHANGED(15),
+        /** The transactional id is unknown, or belongs to another producer id. */
+        UNKNOWN_TRANSACTION(16),
+        /** The transaction is not open, has ended with the other outcome, or does not include the log. */
+        TRANSACTION_STATE(17),
+        /** There are too many transactional ids, or the transaction is too large. */
+        TRANSACTION_LIMIT(18);
 
         private final int code;
 

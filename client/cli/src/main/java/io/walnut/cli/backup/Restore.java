@@ -161,6 +161,8 @@ public final class Restore implements AutoCloseable {
             case Command.Transaction transaction -> transaction.timestampMs();
             case Command.Create create -> create.timestampMs();
             case Command.Configure configure -> configure.timestampMs();
+            case Command.CreateSeries create -> create.timestampMs();
+            case Command.GrowSeries grow -> grow.timestampMs();
             case Command.Lease lease -> lease.timestampMs();
             case Command.Expire expire -> expire.timestampMs();
             case Command.Retain retain -> retain.timestampMs();

@@ -32,6 +32,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final AppendBatcher<Result.AppendOutcome> batcher;
     private final FreeSpaceGuard freeSpace;
     private final HeapGuard heap;
+    private final StateUpgrade upgrade;
 
     public GroupLeader(RaftGroupNode group, LogReplica replica, NodeConfig config, NodeMetrics metrics) {
         this.group = group;
@@ -48,6 +49,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         this.freeSpace = new FreeSpaceGuard(group.health()::storageFull, config.segmentBytes());
         this.heap = new HeapGuard(
                 group.logs().pages()::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
+        this.upgrade = new StateUpgrade(group, this, nodeId);
     }
 
     public AppendBatcher<?> batcher() {
@@ -78,6 +80,16 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     }
 
     @Override
+    public void requireStateVersion(int version) throws ServiceException {
+        upgrade.require(version);
+    }
+
+    /** Begins the switch to the highest version of the state, up to this one, that all members support. */
+    public void proposeStateVersion(int version) {
+        upgrade.poll(version);
+    }
+
+    @Override
     public CompletableFuture<AppendReceipt> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
         try {
             freeSpace.check();
@@ -88,6 +100,12 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         return batcher.append(batch, deadlineNanos, admitted).handle((outcome, failure) -> {
             if (failure != null) {
                 throw explained(failure);
+            }
+            if (outcome instanceof Result.NotAppended(Result.Rejection why)
+                    && why.reason() == Result.Reason.OUT_OF_SEQUENCE
+                    && why.expected() == 0
+                    && replica.producer(batch.logId(), batch.producerId()).isEmpty()) {
+                throw new CompletionException(ServiceException.unknownProducer(why));
             }
             try {
                 return AppendReceipt.of(outcome, batch.logId(), replica);

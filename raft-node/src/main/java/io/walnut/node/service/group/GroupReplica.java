@@ -14,6 +14,8 @@ import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +40,31 @@ public final class GroupReplica implements LogReplica {
     @Override
     public Optional<LogInfo> find(String name) {
         return view.describe(name);
+    }
+
+    @Override
+    public Optional<LogInfo> find(long logId) {
+        return pages.index().describe(logId);
+    }
+
+    @Override
+    public long catalogVersion() {
+        return pages.index().catalogVersion();
+    }
+
+    @Override
+    public LogSettings settings(long logId) {
+        return pages.index().settings(logId);
+    }
+
+    @Override
+    public String attributes(long logId) {
+        return pages.index().attributes(logId);
+    }
+
+    @Override
+    public Optional<ProducerPosition> producer(long logId, long producerId) {
+        return pages.index().producer(logId, producerId);
     }
 
     @Override

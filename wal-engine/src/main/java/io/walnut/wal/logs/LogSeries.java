@@ -1,0 +1,20 @@
+package io.walnut.wal.logs;
+
+/**
+ * The logs {@code name/0}, {@code name/1} and so on, up to the first missing number, as the creator of a command has seen them. The
+ * command is rejected if they have changed since.
+ *
+ * @param firstLogId the id of the first log, or {@link Command#ANY_LOG}
+ * @param count the number of logs, or 0 for the single log {@code name}, which has no number
+ */
+public record LogSeries(String name, long firstLogId, int count) {
+    /** The size up to which a series can be created or grown. */
+    public static final int MAX_LOGS = 100_000;
+
+    /** The longest {@linkplain LogIndex#attributes attributes}, in UTF-8. */
+    public static final int MAX_ATTRIBUTE_BYTES = 4096;
+
+    String logName(int number) {
+        return count == 0 ? name : name + "/" + number;
+    }
+}
