@@ -5,6 +5,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.service.cluster.ForwardedCalls;
 import java.io.IOException;
 import java.util.ServiceLoader;
 import java.util.function.Consumer;
@@ -16,6 +17,7 @@ public interface KafkaModule {
             NodeConfig config,
             NodeService service,
             ClusterOperations cluster,
+            ForwardedCalls forwarded,
             AccessControl access,
             NodeMetrics metrics) {}
 

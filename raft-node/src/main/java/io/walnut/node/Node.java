@@ -10,6 +10,7 @@ import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
 import io.walnut.node.http.api.Api;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.raft.LeaderRequests;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
@@ -20,6 +21,7 @@ import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.service.cluster.ForwardedCalls;
 import io.walnut.node.service.group.CapacityWatch;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.service.group.GroupReplica;
@@ -138,6 +140,8 @@ public final class Node implements AutoCloseable {
                     options(config, directory.raft()).withAccess(access).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
+            LeaderRequests toLeader = new LeaderRequests();
+            raft = toLeader.servedBy(raft);
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
             GroupReplica replica = new GroupReplica(group, config.nodeId());
             GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
@@ -158,8 +162,11 @@ public final class Node implements AutoCloseable {
                 return node;
             }
             if (config.kafka().port() != 0) {
+                ForwardedCalls forwarded = new ForwardedCalls(group, toLeader, access);
                 KafkaModule.load()
-                        .start(new KafkaModule.NodeParts(config, service, cluster, access, metrics), opened::push);
+                        .start(
+                                new KafkaModule.NodeParts(config, service, cluster, forwarded, access, metrics),
+                                opened::push);
             }
             NodeGauges.register(metrics, group, leader, node::health);
             // Also without a console of its own, because the consoles of the other members ask for its report.

@@ -16,6 +16,7 @@ public final class NodeService implements AutoCloseable {
     private final AppendOperations appends;
     private final ReadOperations reads;
     private final LogOperations logs;
+    private final LogCatalog catalog;
     private final CursorOperations cursors;
     private final ProducerOperations producers;
     private final TailWaiters tails;
@@ -42,6 +43,7 @@ public final class NodeService implements AutoCloseable {
         this.appends = new AppendOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
+        this.catalog = new LogCatalog(replica, leader, wait, quotas);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
     }
@@ -56,6 +58,10 @@ public final class NodeService implements AutoCloseable {
 
     public LogOperations logs() {
         return logs;
+    }
+
+    public LogCatalog catalog() {
+        return catalog;
     }
 
     public CursorOperations cursors() {

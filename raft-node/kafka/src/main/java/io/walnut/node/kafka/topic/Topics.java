@@ -1,0 +1,209 @@
+package io.walnut.node.kafka.topic;
+
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.security.Scope;
+import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.NodeService;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogSeries;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.errors.InvalidTopicException;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds topics among the logs that this node has applied. Partition N of the topic {@code orders} is the log {@code orders/N}. Any other
+ * log is a topic of its own name with one partition, unless it is below {@code _kafka/}.
+ *
+ * <p>No method waits, checks a permission or counts towards a quota. This node's view may be stale, so tell a client that a topic is
+ * unknown only after a {@linkplain LogCatalog#barrier barrier}. Thread-safe.
+ */
+public final class Topics {
+    /** The limit for one topic. librdkafka accepts no more, and Kafka's longest topic name leaves five digits in the name of a log. */
+    public static final int MAX_PARTITIONS = LogSeries.MAX_LOGS;
+
+    private static final int MAX_DIGITS = 5;
+    private static final String RESERVED = "_kafka";
+
+    private final LogCatalog logs;
+    private final long clusterBits;
+
+    public Topics(NodeService service, NodeConfig config) {
+        this.logs = service.catalog();
+        // Kafka's tools take an id that begins with '-' for an option. Without the highest bit, no id does.
+        this.clusterBits = UUID.nameUUIDFromBytes(config.clusterId().getBytes(StandardCharsets.UTF_8))
+                        .getMostSignificantBits()
+                & Long.MAX_VALUE;
+    }
+
+    /**
+     * Returns the name of the log of a partition, which need not exist.
+     *
+     * @throws InvalidTopicException if no topic can have this name
+     * @throws UnknownTopicOrPartitionException if the topic cannot have this partition
+     */
+    public String logName(String topic, int partition) {
+        checkName(topic);
+        String log = partitionLog(topic, partition);
+        if (partition == 0 && !exists(log) && plainTopic(topic).isPresent()) {
+            return topic;
+        }
+        if (partition < 0 || partition >= MAX_PARTITIONS || log.length() > LogName.MAX_LENGTH) {
+            throw new UnknownTopicOrPartitionException("topic '" + topic + "' has no partition " + partition);
+        }
+        return log;
+    }
+
+    /** Throws an {@link InvalidTopicException} if no topic can have this name. */
+    public static void checkName(String topic) {
+        Optional<String> problem = LogName.problem(topic);
+        if (problem.isPresent()) {
+            throw new InvalidTopicException(problem.get().replaceFirst("^log", "topic"));
+        }
+        if (isReserved(topic)) {
+            throw new InvalidTopicException(
+                    "topic name '" + topic + "' is reserved for the node's own logs; choose another one");
+        }
+    }
+
+    /** Returns the name of the log of a partition, for a topic that is not a plain log. */
+    public static String partitionLog(String topic, int partition) {
+        return topic + "/" + partition;
+    }
+
+    /** Returns the topic of that name. Empty for an invalid name, too. Takes time logarithmic in the number of partitions. */
+    public Optional<Topic> find(String name) {
+        return isReserved(name) ? Optional.empty() : partitionedTopic(name).or(() -> plainTopic(name));
+    }
+
+    /** Returns the topic with that id. A topic that is deleted and created again gets another id. */
+    public Optional<Topic> find(Uuid id) {
+        return logs.find(id.getLeastSignificantBits())
+                .flatMap(log -> topicOf(log.name()))
+                .filter(topic -> topic.id().equals(id));
+    }
+
+    /** Returns the topic of which a log is a partition. */
+    public Optional<Topic> topicOf(String log) {
+        return isReserved(log)
+                ? Optional.empty()
+                : parent(log).or(() -> find(log).filter(Topic::plain));
+    }
+
+    /** Returns the settings that apply to a topic's producers, or the defaults if there is no such topic. */
+    public ProduceSettings produceSettings(String topic) {
+        return logs.find(partitionLog(topic, 0))
+                .or(() -> logs.find(topic))
+                .map(first -> ProduceSettings.of(logs.attributes(first.id())))
+                .orElse(ProduceSettings.DEFAULT);
+    }
+
+    /** Returns all topics, lazily. Takes time linear in the number of logs. */
+    public Stream<Topic> list() {
+        return list(new Scope("", true));
+    }
+
+    /** Returns the topics whose partition 0 is in a scope, lazily. */
+    public Stream<Topic> list(Scope scope) {
+        return logs.list(scope).mapMulti(new Lister()::visit);
+    }
+
+    /** Remembers the latest topic, so that its partitions are counted once and not for each of its logs. */
+    private final class Lister {
+        private @Nullable Topic latest;
+
+        void visit(LogInfo log, Consumer<Topic> found) {
+            int partition = partitionNumber(log.name());
+            if (latest != null
+                    && partition > 0
+                    && partition < latest.partitions()
+                    && latest.logName(partition).equals(log.name())) {
+                return;
+            }
+            latest = topicOf(log.name()).orElse(null);
+            if (latest != null && latest.firstLogId() == log.id()) {
+                found.accept(latest);
+            }
+        }
+    }
+
+    /**
+     * Returns the topic with its partitions up to the first missing one, in linear time. The other methods may count beyond that one if
+     * the log of a partition was deleted on its own.
+     */
+    public Topic recount(Topic topic) {
+        int count = 1;
+        while (!topic.plain() && exists(topic.logName(count))) {
+            count++;
+        }
+        return new Topic(topic.name(), topic.id(), count, topic.plain());
+    }
+
+    private int countPartitions(String topic) {
+        int last = 0;
+        int end = 1;
+        while (end < MAX_PARTITIONS && exists(partitionLog(topic, end))) {
+            last = end;
+            end = Math.min(MAX_PARTITIONS, 2 * end);
+        }
+        while (end - last > 1) {
+            int middle = (last + end) >>> 1;
+            if (exists(partitionLog(topic, middle))) {
+                last = middle;
+            } else {
+                end = middle;
+            }
+        }
+        return end;
+    }
+
+    private Optional<Topic> partitionedTopic(String name) {
+        return logs.find(partitionLog(name, 0)).map(first -> new Topic(name, id(first), countPartitions(name), false));
+    }
+
+    private Optional<Topic> plainTopic(String name) {
+        return logs.find(name).filter(_ -> parent(name).isEmpty()).map(log -> new Topic(name, id(log), 1, true));
+    }
+
+    /** Returns the topic {@code x} if the log is {@code x/N} and one of its partitions. */
+    private Optional<Topic> parent(String log) {
+        int partition = partitionNumber(log);
+        return partition < 0
+                ? Optional.empty()
+                : partitionedTopic(log.substring(0, log.lastIndexOf('/')))
+                        .filter(topic -> partition < topic.partitions());
+    }
+
+    /** Returns the number after the last slash, or -1 unless {@link #partitionLog} could have written it. */
+    private static int partitionNumber(String log) {
+        int start = log.lastIndexOf('/') + 1;
+        int digits = log.length() - start;
+        if (start == 0 || digits == 0 || digits > MAX_DIGITS || (digits > 1 && log.charAt(start) == '0')) {
+            return -1;
+        }
+        for (int i = start; i < log.length(); i++) {
+            if (log.charAt(i) < '0' || log.charAt(i) > '9') {
+                return -1;
+            }
+        }
+        return Integer.parseInt(log, start, log.length(), 10);
+    }
+
+    private boolean exists(String log) {
+        return logs.find(log).isPresent();
+    }
+
+    private Uuid id(LogInfo first) {
+        return new Uuid(clusterBits, first.id());
+    }
+
+    private static boolean isReserved(String name) {
+        return name.equals(RESERVED) || name.startsWith(RESERVED + "/");
+    }
+}
