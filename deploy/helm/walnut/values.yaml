@@ -24,6 +24,18 @@ ports:
   client: 7420
   peer: 7421
   http: 7422
+  kafka: 7423
+  kafkaExternal: 7424
+
+# The port for Kafka clients. Its other settings go under `config`, e.g. kafka: {partitions: 6}.
+kafka:
+  enabled: false
+  # With external.enabled: the host name or address at which outside clients reach a pod's service; {pod} stands for the pod's name.
+  # It is added to the nodes' certificate. Empty = with NodePort, the address of the pod's machine, which TLS needs in tls.extraIPs;
+  # with LoadBalancer, no Kafka clients from outside.
+  externalHost: ""
+  # The node port of pod 0; the other pods get the following ones. Kubernetes cannot choose them, because the nodes advertise them.
+  firstNodePort: 30023
 
 # A service for each pod, for clients outside Kubernetes.
 external:
@@ -35,12 +47,13 @@ external:
   # externalTrafficPolicy of the services. Local keeps the clients' addresses, which a network policy and the audit log need, but a
   # node port then answers only on the machine of its pod. Empty = Cluster.
   trafficPolicy: ""
+  # {pod} stands for the name of the service's pod.
   annotations: {}
 
 # Limits who may connect to the pods. Only the nodes reach the peer port.
 networkPolicy:
   enabled: false
-  # Who reaches the client port, like `from` in a NetworkPolicy. Empty = the pods of this namespace.
+  # Who reaches the client and Kafka ports, like `from` in a NetworkPolicy. Empty = the pods of this namespace.
   clientsFrom: []
   # The same for the HTTP port, which has the metrics and the console.
   httpFrom: []

@@ -53,10 +53,10 @@ The defaults of values.yaml are repeated here, because `helm upgrade --reuse-val
 {{- end }}
 {{- end }}
 
-{{- /* A release from before TLS keeps its configuration, which an older image can read, unless quotas make it a new one. */}}
+{{- /* A release from before TLS keeps its configuration, which an older image can read, unless quotas or Kafka make it a new one. */}}
 {{- dict
     "secure" $secure
-    "allowPlaintext" (or (eq $enabled "false") (dig "tls" "allow-plaintext" false $installed) (hasKey .Values.config "quota"))
+    "allowPlaintext" (or (eq $enabled "false") (dig "tls" "allow-plaintext" false $installed) (.Values.kafka).enabled (hasKey .Values.config "quota"))
     "nodeSecret" ($tls.existingSecret | default (print $name "-tls"))
     "adminSecret" (coalesce $tls.adminSecret $tls.existingSecret (print $name "-admin"))
     "accessSecret" (ternary $access.existingSecret (print $name "-access") (empty $access.rules))
@@ -82,6 +82,16 @@ largest replicaCount, so scaling does not change it.
 {{- $hosts = concat $hosts (list . (print . "." $namespace) (print . "." $namespace ".svc") (print . "." (include "walnut.domain" $))) }}
 {{- end }}
 {{- $ips := concat (list "127.0.0.1" "::1") ($security.tls.extraIPs | default list) }}
+{{- with (include "walnut.kafka" . | fromYaml).host }}
+{{- $host := . }}
+{{- if regexMatch "^[0-9.]+$|:" $host }}
+{{- $ips = append $ips $host | uniq }}
+{{- else }}
+{{- range until 7 }}
+{{- $hosts = append $hosts (replace "{pod}" (printf "%s-%d" $name .) $host) | uniq }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- $wanted := dict "tls" (dict "who" "peer:*" "hosts" $hosts "ips" $ips) }}
 {{- if not $security.tls.adminSecret }}
 {{- $_ := set $wanted "admin" (dict "who" "admin:admin" "hosts" list "ips" list) }}

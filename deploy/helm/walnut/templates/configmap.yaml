@@ -14,6 +14,9 @@ data:
         "client" (dict "port" .Values.ports.client)
         "peer" (dict "port" .Values.ports.peer)
         "http" (dict "port" .Values.ports.http) }}
+    {{- with (include "walnut.kafka" . | fromYaml).port }}
+    {{- $_ := set $base "kafka" (dict "port" .) }}
+    {{- end }}
     {{- $security := include "walnut.security" . | fromYaml }}
     {{- if or $security.secure $security.allowPlaintext }}
     {{- $_ := set $base "config" (dict "version" 2) }}

@@ -2,6 +2,7 @@
 {{- if $policy.enabled }}
 {{- /* An empty list of peers would admit everyone. */}}
 {{- $namespace := list (dict "podSelector" dict) }}
+{{- $kafka := include "walnut.kafka" . | fromYaml }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -19,7 +20,10 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "walnut.selector" . | nindent 14 }}
-    - ports: [{port: {{ .Values.ports.client }}}]
+    - ports:
+        {{- range list .Values.ports.client $kafka.port $kafka.externalPort | compact }}
+        - port: {{ . }}
+        {{- end }}
       from:
         - podSelector:
             matchLabels:

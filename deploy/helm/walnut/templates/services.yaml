@@ -1,3 +1,4 @@
+{{- $kafka := include "walnut.kafka" . | fromYaml }}
 # Gives each pod its stable name. Names must resolve before a pod is ready: the members find each other to become ready.
 apiVersion: v1
 kind: Service
@@ -15,6 +16,9 @@ spec:
     - {name: client, port: {{ .Values.ports.client }}, targetPort: client}
     - {name: peer, port: {{ .Values.ports.peer }}, targetPort: peer}
     - {name: http, port: {{ .Values.ports.http }}, targetPort: http}
+    {{- with $kafka.port }}
+    - {name: kafka, port: {{ . }}, targetPort: kafka}
+    {{- end }}
 ---
 # For clients: any node that is ready.
 apiVersion: v1
@@ -29,6 +33,9 @@ spec:
   ports:
     - {name: client, port: {{ .Values.ports.client }}, targetPort: client}
     - {name: http, port: {{ .Values.ports.http }}, targetPort: http}
+    {{- with $kafka.port }}
+    - {name: kafka, port: {{ . }}, targetPort: kafka}
+    {{- end }}
 {{- with .Values.external }}
 {{- if .enabled }}
 {{- $external := . }}
@@ -43,7 +50,7 @@ metadata:
     {{- include "walnut.labels" $ | nindent 4 }}
     app.kubernetes.io/component: external
   {{- with $external.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
+  annotations: {{- toYaml . | replace "{pod}" (printf "%s-%d" (include "walnut.name" $) $i) | nindent 4 }}
   {{- end }}
 spec:
   type: {{ $external.type | default "NodePort" }}
@@ -61,6 +68,14 @@ spec:
       {{- with $external.firstNodePort }}
       nodePort: {{ add . $i }}
       {{- end }}
+    {{- with $kafka.externalPort }}
+    - name: kafka
+      port: {{ . }}
+      targetPort: kafka-external
+      {{- with $kafka.firstNodePort }}
+      nodePort: {{ add . $i }}
+      {{- end }}
+    {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -3,6 +3,7 @@
 {{- fail (printf "this is Kubernetes %s; Walnut's chart needs 1.20 or later" .Capabilities.KubeVersion.Version) }}
 {{- end }}
 {{- $security := include "walnut.security" . | fromYaml }}
+{{- $kafka := include "walnut.kafka" . | fromYaml }}
 {{- $scheme := ternary "HTTPS" "HTTP" $security.secure }}
 {{- $secrets := ternary (dict "tls" $security.nodeSecret "admin" $security.adminSecret) dict $security.secure }}
 {{- with $security.accessSecret }}
@@ -81,8 +82,12 @@ spec:
         - name: walnut
           image: {{ include "walnut.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- if not ((.Values.config).cluster).join }}
-          command: [bash, /etc/walnut/start.sh]
+          {{- $command := ternary (list "bash" "/etc/walnut/start.sh") list (empty ((.Values.config).cluster).join) }}
+          {{- if $kafka.externalPort }}
+          {{- $command = concat (list "bash" "-c" (.Files.Get "scripts/kafka-address.sh") "kafka-address") ($command | default (list "walnut")) }}
+          {{- end }}
+          {{- with $command }}
+          command: {{- toYaml . | nindent 12 }}
           {{- end }}
           args: [server, --config, /etc/walnut/walnut.yaml]
           env:
@@ -101,6 +106,18 @@ spec:
               value: {{ dig "http" "port" .Values.ports.http .Values.config | int | quote }}
             - name: WALNUT_DATA_DIR
               value: /var/lib/walnut/data
+            {{- if $kafka.externalPort }}
+            - name: EXTERNAL_HOST
+              {{- with $kafka.host }}
+              value: {{ quote . }}
+              {{- else }}
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+              {{- end }}
+            - {name: EXTERNAL_PORT, value: {{ quote $kafka.externalPort }}}
+            {{- with $kafka.firstNodePort }}
+            - {name: FIRST_NODE_PORT, value: {{ quote . }}}
+            {{- end }}
+            {{- end }}
             {{- with .Values.heap }}
             - name: WALNUT_HEAP
               value: {{ quote . }}
@@ -119,6 +136,12 @@ spec:
             - {name: client, containerPort: {{ .Values.ports.client }}}
             - {name: peer, containerPort: {{ .Values.ports.peer }}}
             - {name: http, containerPort: {{ .Values.ports.http }}}
+            {{- with $kafka.port }}
+            - {name: kafka, containerPort: {{ . }}}
+            {{- end }}
+            {{- with $kafka.externalPort }}
+            - {name: kafka-external, containerPort: {{ . }}}
+            {{- end }}
           # Recovery may take its time; liveness counts only after it.
           startupProbe:
             httpGet: {path: /startupz, port: http, scheme: {{ $scheme }}}

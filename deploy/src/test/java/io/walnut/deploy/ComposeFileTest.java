@@ -22,6 +22,13 @@ class ComposeFileTest {
             assertThat(service.at("/volumes/0").asText()).isEqualTo(node + ":/var/lib/walnut");
             assertThat(peers.split(",")).contains(node + "=" + node + ":7421:7420");
             assertThat(compose.at("/volumes/" + node).isMissingNode()).isFalse();
+            assertThat(service.at("/ports"))
+                    .as("the advertised Kafka address is published")
+                    .extracting(JsonNode::asText)
+                    .contains(service.at("/environment/WALNUT_KAFKA_EXTERNAL_ADDRESS")
+                                    .asText() + ":"
+                            + compose.at("/x-environment/WALNUT_KAFKA_EXTERNAL_PORT")
+                                    .asText());
         }
         assertThat(compose.at("/services"))
                 .filteredOn(service -> !service.has("profiles"))

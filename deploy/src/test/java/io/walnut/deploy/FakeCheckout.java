@@ -18,6 +18,7 @@ final class FakeCheckout {
                 "client/testcontainers",
                 "wal-engine",
                 "raft-node",
+                "raft-node/kafka",
                 "deploy",
                 "chaos-tests")) {
             Files.createDirectories(root.resolve(module).resolve("src/main"));

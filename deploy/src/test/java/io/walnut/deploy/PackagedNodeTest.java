@@ -19,6 +19,7 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.Node;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.net.FreePorts;
 import io.walnut.pem.Pem;
 import java.io.IOException;
 import java.net.ServerSocket;
@@ -100,6 +101,10 @@ class PackagedNodeTest {
         YAML.readTree(Path.of("compose/compose.yaml").toFile())
                 .at("/x-environment")
                 .forEachEntry((name, value) -> variables.put(name, value.asText()));
+        List<Integer> ports = FreePorts.onLoopback(2);
+        variables.replace("WALNUT_KAFKA_PORT", "" + ports.get(0));
+        variables.replace("WALNUT_KAFKA_EXTERNAL_PORT", "" + ports.get(1));
+        variables.put("WALNUT_KAFKA_EXTERNAL_ADDRESS", "127.0.0.1");
         NodeConfig config = configure("config: {version: 2}");
 
         start(config, "").close();

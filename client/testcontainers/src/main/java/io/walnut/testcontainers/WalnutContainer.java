@@ -23,9 +23,11 @@ import org.testcontainers.utility.DockerImageName;
 public final class WalnutContainer extends GenericContainer<WalnutContainer> {
     private static final int CLIENT_PORT = 7420;
     private static final int HTTP_PORT = 7422;
+    private static final int KAFKA_PORT = 7423;
     private static final String CONFIG = "/tmp/walnut.yaml";
 
     private final List<String> arguments = new ArrayList<>(List.of("server", "--config", CONFIG));
+    private boolean kafka;
 
     /** Creates a container from the Walnut image of that name. */
     public WalnutContainer(String image) {
@@ -48,6 +50,21 @@ public final class WalnutContainer extends GenericContainer<WalnutContainer> {
     public WalnutContainer withSetting(String key, String value) {
         arguments.addAll(List.of("--set", key + "=" + value));
         return this;
+    }
+
+    /** Turns on the port for Kafka clients. Call it before {@link #start}. */
+    public WalnutContainer withKafka() {
+        kafka = true;
+        addExposedPort(KAFKA_PORT);
+        return this;
+    }
+
+    /** Returns {@code bootstrap.servers} for Kafka clients. The container must be running {@linkplain #withKafka with that port}. */
+    public String getBootstrapServers() {
+        if (!kafka) {
+            throw new IllegalStateException("the Kafka port is off; call withKafka() before start()");
+        }
+        return getHost() + ":" + getMappedPort(KAFKA_PORT);
     }
 
     /** Returns the {@code host:port} for clients. The container must be running. */
@@ -74,6 +91,9 @@ public final class WalnutContainer extends GenericContainer<WalnutContainer> {
                   id: testcontainers
                   peers: [{id: n1, peer-address: "127.0.0.1:7421", client-address: "%s"}]
                 """.formatted(CLIENT_PORT, getEndpoints());
+        if (kafka) {
+            config += "kafka: {port: " + KAFKA_PORT + ", address: \"" + getBootstrapServers() + "\"}\n";
+        }
         copyFileToContainer(Transferable.of(config), CONFIG);
     }
 }

@@ -80,6 +80,7 @@ public final class AotCacheCommand implements Callable<Integer> {
         // So small that the training finds, and creates, sealed segments and snapshots.
         LocalCluster.Settings settings = LocalCluster.Settings.ofNodes(3)
                 .firstPort(port)
+                .kafka()
                 .with("wal.segment-size", "16MiB")
                 .with("snapshot.every-bytes", "12MiB");
         try (ThrowawayCluster throwaway =

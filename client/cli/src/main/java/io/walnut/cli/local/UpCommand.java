@@ -99,7 +99,8 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private LocalCluster create() throws IOException {
-        var settings = LocalCluster.Settings.ofNodes(nodes).firstPort(port).heap(heap);
+        var settings =
+                LocalCluster.Settings.ofNodes(nodes).firstPort(port).heap(heap).kafka();
         settings = settings.with("http.console", "all"); // its ports are on loopback, and whoever has one has all
         if (certs != null) {
             ClusterCertificates given = new ClusterCertificates(certs);
@@ -120,6 +121,14 @@ public final class UpCommand implements Callable<Integer> {
         if (wanted != null && !wanted.toAbsolutePath().normalize().toString().equals(ConfigFile.value(node, key))) {
             throw wrong("the cluster in " + directory + " was not created with this " + option + "; set " + key
                     + " in the walnut.yaml of each node, or choose another --dir");
+        }
+    }
+
+    private static void printKafka(LocalCluster cluster, PrintWriter out) throws IOException {
+        String endpoints = cluster.kafkaEndpoints();
+        if (!endpoints.isEmpty()) {
+            out.println("for Kafka clients: bootstrap.servers=" + endpoints
+                    + (ConfigFile.tls(cluster.nodes().getFirst()).isPresent() ? " security.protocol=SSL" : ""));
         }
     }
 
@@ -213,6 +222,7 @@ public final class UpCommand implements Callable<Integer> {
         String status = program + " --endpoints " + cluster.endpoints() + " cluster status";
         if (notReady.isEmpty()) {
             printCredentials(cluster, out);
+            printKafka(cluster, out);
             printConsole(cluster.nodes().getFirst(), out);
             out.println("to see its state: " + status);
             out.println("to stop it: " + program + " down"

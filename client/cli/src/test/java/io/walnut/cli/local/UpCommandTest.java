@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.node.net.FreePorts;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -20,7 +22,7 @@ class UpCommandTest {
     @Test
     void nodesThatStartSlowlyAreLeftToStartAndFoundAgain() throws Exception {
         String cluster = directory.resolve("cluster").toString();
-        String port = Integer.toString(FreePorts.onLoopback(1).getFirst());
+        String port = Integer.toString(FreePorts.onLoopback(4).getFirst());
         UpCommand hurried = new UpCommand();
         hurried.startTimeout = Duration.ZERO;
         try {
@@ -36,10 +38,22 @@ class UpCommandTest {
             assertThat(second.out())
                     .contains(
                             "n1  client 127.0.0.1:" + port,
+                            "bootstrap.servers=127.0.0.1:" + (Integer.parseInt(port) + 3),
                             "to watch it in a browser: http://127.0.0.1:" + (Integer.parseInt(port) + 2) + "/");
         } finally {
             Ended down = run(new DownCommand(), "--dir", cluster);
             assertThat(down.out()).contains("stopped 1 node");
+        }
+    }
+
+    @Test
+    void aKafkaPortInUseIsReportedBeforeAnythingIsWritten() throws Exception {
+        int port = FreePorts.onLoopback(4).getFirst();
+        try (var _ = new ServerSocket(port + 3, 1, InetAddress.getLoopbackAddress())) {
+            Ended ended = run(new UpCommand(), "--dir", directory.toString(), "--nodes", "1", "--port", "" + port);
+
+            assertThat(ended.err()).contains("port " + (port + 3) + " of node n1 is in use");
+            assertThat(directory.resolve("n1")).doesNotExist();
         }
     }
 
