@@ -141,6 +141,12 @@
         <artifactId>hash4j</artifactId>
         <version>0.31.0</version>
       </dependency>
+      <!-- Newer than the version that Kafka names, which has no library for musl. -->
+      <dependency>
+        <groupId>org.xerial.snappy</groupId>
+        <artifactId>snappy-java</artifactId>
+        <version>1.1.10.8</version>
+      </dependency>
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>

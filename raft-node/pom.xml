@@ -152,13 +152,14 @@
             <configuration>
               <rules>
                 <bannedDependencies>
-                  <message>A service that embeds a node must not get the libraries of the command line. Put the code that needs this one into client/cli.</message>
+                  <message>A service that embeds a node must not get the libraries of the command line or of Kafka. Put the code that needs this one into client/cli or raft-node/kafka.</message>
                   <excludes>
                     <exclude>ch.qos.logback</exclude>
                     <exclude>com.github.davidmoten</exclude>
                     <exclude>com.github.freva</exclude>
                     <exclude>info.picocli</exclude>
                     <exclude>me.tongfei</exclude>
+                    <exclude>org.apache.kafka</exclude>
                     <exclude>org.bouncycastle</exclude>
                     <exclude>org.knowm.xchart</exclude>
                     <exclude>org.slf4j:jul-to-slf4j</exclude>

@@ -50,6 +50,11 @@
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>
+        <artifactId>walnut-kafka</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
         <artifactId>walnut-cli</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -24,6 +24,10 @@
       <artifactId>kafka-clients</artifactId>
       <version>${kafka.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.xerial.snappy</groupId>
+      <artifactId>snappy-java</artifactId>
+    </dependency>
     <!-- The group coordinator needs only a part of what its POM lists, so each jar is named here without its dependencies. -->
     <dependency>
       <groupId>org.apache.kafka</groupId>

@@ -27,8 +27,8 @@ public final class Musl {
         }
     }
 
-    /** Looks at what this process has loaded, because a system with glibc may have musl installed as well. */
-    private static boolean isInUse() {
+    /** Returns whether this process has loaded musl. Its files prove nothing, because a system with glibc may have them as well. */
+    public static boolean isInUse() {
         try (Stream<String> mappings = Files.lines(Path.of("/proc/self/maps"), StandardCharsets.ISO_8859_1)) {
             return mappings.anyMatch(line -> line.contains("/ld-musl-") || line.endsWith("musl/libc.so"));
         } catch (IOException | UncheckedIOException | SecurityException notLinux) {

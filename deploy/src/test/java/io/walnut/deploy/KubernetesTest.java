@@ -5,6 +5,7 @@ import static io.walnut.deploy.Release.NAME;
 import static io.walnut.deploy.Release.NODES;
 import static io.walnut.deploy.Release.await;
 import static io.walnut.deploy.Release.pod;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -12,7 +13,10 @@ import io.walnut.client.Tls;
 import io.walnut.client.Walnut;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.ArrayList;
+import java.util.Base64;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -72,6 +76,33 @@ class KubernetesTest {
             release.awaitCopies(3, OutsideLoad.LOG, load.finish());
         }
         renewCertificates();
+    }
+
+    @Test
+    void kafkaClientsWorkInsideAndOutside() throws Exception {
+        byte[] hash = MessageDigest.getInstance("SHA-256").digest(KafkaRoundTrip.TOKEN.getBytes(UTF_8));
+        release.install(
+                CHART,
+                SMALL,
+                "kafka.enabled=true,external.enabled=true,kafka.externalHost=127.0.0.1",
+                "access.rules.tokens[0].who=client:shop,access.rules.tokens[0].sha256="
+                        + HexFormat.of().formatHex(hash),
+                "access.rules.rights[0].who=client:shop,access.rules.rights[0].logs=orders/*",
+                "access.rules.rights[0].verbs={create,append,read}");
+        release.awaitReady(3);
+        String outside = "127.0.0.1:30023,127.0.0.1:30024,127.0.0.1:30025";
+        assertThat(release.helm("get", "notes", NAME)).contains("outside: " + outside);
+        String ca = release.unpack(NAME + "-tls", directory).resolve("ca.crt").toString();
+
+        assertThat(KafkaRoundTrip.run(outside, ca, "one")).startsWith("[one] from 127.0.0.1:3002");
+        assertThat(kafkaRoundTripInPod("two"))
+                .startsWith("[one, two] from walnut-")
+                .endsWith(".svc.cluster.local:7423");
+        release.kubectl("delete", "pod", release.leader());
+        assertThat(KafkaRoundTrip.run(outside, ca, "three")).startsWith("[one, two, three]");
+
+        release.awaitReady(3);
+        release.awaitCopies(3, "orders/0", "one\ntwo\nthree\n");
     }
 
     @Test
@@ -236,6 +267,18 @@ class KubernetesTest {
         assertThat(release.kubectl("apply", "--dry-run=server", "--output=name", "--filename=" + file))
                 .contains("job.batch/walnut-resize", "networkpolicy", "walnut-dashboard")
                 .doesNotContain("walnut-founded");
+    }
+
+    private String kafkaRoundTripInPod(String value) throws Exception {
+        String name = KafkaRoundTrip.class.getName();
+        String file = name.replace('.', '/') + ".class";
+        String script = "base64 -d | install -D /dev/stdin /tmp/" + file
+                + " && java -Xmx128m -cp '/tmp:/opt/walnut/lib/*' \"$@\"";
+        List<String> command = release.command("kubectl", "exec", "-i", pod(0), "--", "sh", "-c", script, "sh");
+        command.addAll(List.of(name, NAME + "." + Release.NAMESPACE + ".svc:7423", "/etc/walnut-tls/ca.crt", value));
+        byte[] bytes = Files.readAllBytes(Path.of("target/test-classes", file));
+        return Shell.run(Map.of(), Base64.getEncoder().encodeToString(bytes), command)
+                .orThrow();
     }
 
     private void assertConfined(String pod) throws Exception {

@@ -10,6 +10,8 @@ import io.walnut.client.WalnutException;
 import io.walnut.testcontainers.WalnutContainer;
 import java.io.InputStream;
 import java.net.URI;
+import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +21,9 @@ class WalnutContainerTest {
     @Test
     void theNodeServesAtItsMappedPortsWithTheGivenSettings() throws Exception {
         DockerEngine.require();
-        try (var node = new WalnutContainer(DockerEngine.IMAGE).withSetting("limits.record-size", "1KiB")) {
+        try (var node = new WalnutContainer(DockerEngine.IMAGE)
+                .withSetting("limits.record-size", "1KiB")
+                .withKafka()) {
             node.start();
             try (Walnut walnut = Walnut.connect(node.getEndpoints());
                     InputStream metrics =
@@ -32,6 +36,11 @@ class WalnutContainerTest {
                 assertThatThrownBy(() -> walnut.append("orders", Record.of(new byte[2048])))
                         .isInstanceOf(WalnutException.RecordTooLarge.class);
                 assertThat(new String(metrics.readAllBytes(), UTF_8)).contains("walnut_ready");
+            }
+            try (Admin admin = Admin.create(Map.of("bootstrap.servers", node.getBootstrapServers()))) {
+                assertThat(admin.describeCluster().nodes().get())
+                        .extracting(broker -> broker.host() + ":" + broker.port())
+                        .containsExactly(node.getBootstrapServers());
             }
         }
     }

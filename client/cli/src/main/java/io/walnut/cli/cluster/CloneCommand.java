@@ -119,9 +119,10 @@ public final class CloneCommand implements Callable<Integer> {
         try {
             var cluster = LocalCluster.Settings.ofNodes(nodes)
                     .firstPort(port)
+                    .kafka()
                     .with("cluster.id", GroupKind.newPromotedId().toString());
             for (Map.Entry<String, String> setting : settings.entrySet()) {
-                if (setting.getKey().matches("(node|cluster|client|peer|http)\\b.*")) {
+                if (setting.getKey().matches("(node|cluster|client|peer|http|kafka\\.(port|address|external))\\b.*")) {
                     throw new IllegalArgumentException(setting.getKey()
                             + " cannot be set: a clone has its own identity, and --port sets its ports");
                 }

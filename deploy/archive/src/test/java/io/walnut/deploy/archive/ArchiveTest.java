@@ -49,6 +49,7 @@ class ArchiveTest {
                 .containsExactlyInAnyOrder(
                         "walnut-cli-" + VERSION + ".jar",
                         "walnut-client-" + VERSION + ".jar",
+                        "walnut-kafka-" + VERSION + ".jar",
                         "walnut-raft-node-" + VERSION + ".jar",
                         "walnut-wal-engine-" + VERSION + ".jar");
         assertThat(Files.readAllLines(home.resolve("deploy/helm/walnut/Chart.yaml")))
@@ -60,11 +61,20 @@ class ArchiveTest {
     void unusedLibrariesAreLeftOut() throws Exception {
         assertThat(filesIn(home.resolve("lib")))
                 .noneMatch(name ->
-                        name.matches("(commons-|proto-google-common-protos|opentelemetry-sdk-(logs|metrics)).*"));
+                        name.matches("(commons-|proto-google-common-protos|opentelemetry-sdk-(logs|metrics)).*"))
+                .noneMatch(name -> name.matches("(kafka-raft|kafka-storage-api|caffeine|jopt-simple|scala-).*"));
+    }
+
+    /** Ratis needs Dropwizard's library, and Kafka needs Yammer's. Only the versions tell their files apart. */
+    @Test
+    void bothLibrariesNamedMetricsCoreAreIncluded() throws Exception {
+        assertThat(filesIn(home.resolve("lib")))
+                .filteredOn(name -> name.startsWith("metrics-core-"))
+                .hasSize(2);
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"walnut-client", "walnut-raft-node", "walnut-wal-engine"})
+    @ValueSource(strings = {"walnut-client", "walnut-kafka", "walnut-raft-node", "walnut-wal-engine"})
     void noLibraryHasCommandsBenchmarksOrALoggingConfiguration(String artifact) throws Exception {
         assertThat(entries(home.resolve("lib/" + artifact + "-" + VERSION + ".jar")))
                 .isNotEmpty()
