@@ -38,13 +38,20 @@ public final class PageReader {
      * @param toOffset above {@code fromOffset}, and not beyond the end of the log
      * @param maxBytes of the batches that are examined, whether their records match or not
      * @param filter null for all records
+     * @param keepsKafkaBatches whether a batch that a Kafka producer compressed stays in its stored form, if all its records are wanted
      */
     public record Query(
             long fromOffset,
             long toOffset,
             long maxRecords,
             long maxBytes,
-            @Nullable Predicate<BatchView> filter) {}
+            @Nullable Predicate<BatchView> filter,
+            boolean keepsKafkaBatches) {
+        public Query(
+                long fromOffset, long toOffset, long maxRecords, long maxBytes, @Nullable Predicate<BatchView> filter) {
+            this(fromOffset, toOffset, maxRecords, maxBytes, filter, false);
+        }
+    }
 
     /** Thrown if the first batch of a page cannot be read. */
     public static final class UnreadableException extends IOException {
@@ -93,17 +100,20 @@ public final class PageReader {
             List<Run> parts = new ArrayList<>(1);
             try {
                 AppendItem item = reader.read(batch);
+                int gaps = removed.within(batch.baseOffset(), batch.endOffset()).size();
+                boolean uncut = query.filter == null && gaps == 0;
+                boolean asStored =
+                        uncut && query.keepsKafkaBatches && BatchCompression.kafkaBatch(item.bytes()) != null;
                 Run whole = new Run(
                         batch.baseOffset(),
                         batch.count(),
                         batch.timestampMs(),
-                        BatchCompression.expand(item.bytes()),
+                        asStored ? item.bytes() : BatchCompression.expand(item.bytes()),
                         item.crc32c());
                 if (bytes > 0 && bytes + whole.bytes().remaining() > query.maxBytes) {
                     break;
                 }
-                int gaps = removed.within(batch.baseOffset(), batch.endOffset()).size();
-                if (query.filter == null && gaps == 0) {
+                if (uncut) {
                     parts.add(whole);
                     next = batch.endOffset();
                 } else {

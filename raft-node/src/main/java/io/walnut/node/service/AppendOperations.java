@@ -8,9 +8,11 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -36,6 +38,8 @@ public final class AppendOperations {
     /** The encoded size of a cursor move, without the name of the cursor. */
     private static final int MOVE_BYTES = 34;
 
+    private static final long UPGRADE_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
     private final LogReplica replica;
     private final LogLeader leader;
     private final LogLookup lookup;
@@ -44,6 +48,7 @@ public final class AppendOperations {
     private final NodeConfig.Limits limits;
     private final long timeoutNanos;
     private final NodeMetrics metrics;
+    private volatile long nextUpgradeNanos = System.nanoTime();
 
     AppendOperations(
             LogReplica replica,
@@ -93,7 +98,7 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null || batch.sizeBytes() > QUICK_BYTES) {
+        if (log == null || batch.sizeBytes() > QUICK_BYTES || batch.transcoder() != null) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -240,7 +245,11 @@ public final class AppendOperations {
     }
 
     private AppendItem item(NewBatch batch, LogInfo log, LogPolicy policy) throws ServiceException {
-        new BatchCheck(limits, policy).check(batch.records(), batch.count(), batch.crc32c());
+        NewBatch.Transcoder transcoder = batch.transcoder();
+        NewBatch.Transcoded plain = transcoder == null
+                ? new NewBatch.Transcoded(batch.records(), batch.crc32c(), false)
+                : transcoder.transcode(policy, limits.batchBytes());
+        new BatchCheck(limits, policy).check(plain.records(), batch.count(), plain.crc32c());
         NewBatch.Stamp producer = batch.producer();
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
@@ -260,10 +269,34 @@ public final class AppendOperations {
                 producer == null ? 0 : producer.epoch(),
                 producer == null ? 0 : producer.sequence(),
                 batch.count(),
-                batch.crc32c(),
-                BatchCompression.compress(batch.records().asReadOnlyBuffer(), policy.codec()),
+                plain.crc32c(),
+                stored(batch, plain, policy),
                 condition(batch),
                 batch.writerEpoch());
+    }
+
+    private ByteBuffer stored(NewBatch batch, NewBatch.Transcoded plain, LogPolicy policy) {
+        if (plain.keepsOriginal() && policy.codec() == 0 && canStoreKafkaBatches()) {
+            ByteBuffer original = BatchCompression.wrapKafkaBatch(
+                    batch.records(), plain.records().remaining());
+            if (original.remaining() <= limits.batchBytes()) {
+                return original;
+            }
+        }
+        return BatchCompression.compress(plain.records().asReadOnlyBuffer(), policy.codec());
+    }
+
+    /** Older releases cannot read such batches. While the cluster cannot switch, appends go on in Walnut's own encoding. */
+    private boolean canStoreKafkaBatches() {
+        if (replica.stateVersion() < LogIndex.VERSION && System.nanoTime() - nextUpgradeNanos >= 0) {
+            nextUpgradeNanos = System.nanoTime() + UPGRADE_RETRY_NANOS;
+            try {
+                leader.requireStateVersion(LogIndex.VERSION);
+            } catch (ServiceException e) {
+                return false;
+            }
+        }
+        return replica.stateVersion() >= LogIndex.VERSION;
     }
 
     private long condition(NewBatch batch) {

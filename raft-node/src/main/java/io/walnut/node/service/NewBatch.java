@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogPolicy;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param expectedOffset the offset that the first record must get
  * @param writerEpoch {@link Command#NO_EPOCH} for none
  * @param traceparent the W3C trace context of the client, or empty
+ * @param transcoder set if {@code records} is a batch of Kafka, which contains its own checksum. {@code crc32c} is then ignored
  */
 public record NewBatch(
         String log,
@@ -25,13 +27,45 @@ public record NewBatch(
         @Nullable Stamp producer,
         OptionalLong expectedOffset,
         long writerEpoch,
-        String traceparent) {
+        String traceparent,
+        @Nullable Transcoder transcoder) {
+
+    /** Creates a batch in Walnut's own encoding. */
+    public NewBatch(
+            String log,
+            ByteBuffer records,
+            int count,
+            int crc32c,
+            @Nullable Stamp producer,
+            OptionalLong expectedOffset,
+            long writerEpoch,
+            String traceparent) {
+        this(log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, null);
+    }
+
+    /** Converts a batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */
+    public interface Transcoder {
+        Transcoded transcode(LogPolicy policy, int maxBytes) throws ServiceException;
+    }
+
+    /**
+     * The records of a Kafka batch as an encoded {@code RecordBatch}.
+     *
+     * @param keepsOriginal whether the batch should be stored as it was sent
+     */
+    public record Transcoded(ByteBuffer records, int crc32c, boolean keepsOriginal) {}
+
     /**
      * Identifies a batch among those of its producer.
      *
      * @param beganAt the end of the log before the producer's first append, if the client knows it
+     * @param transactional whether the batch belongs to the open transaction of its producer
      */
-    public record Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt) {}
+    public record Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt, boolean transactional) {
+        public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt) {
+            this(producerId, epoch, sequence, beganAt, false);
+        }
+    }
 
     int sizeBytes() {
         return records.remaining();

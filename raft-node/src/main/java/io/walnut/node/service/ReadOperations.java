@@ -1,10 +1,15 @@
 package io.walnut.node.service;
 
+import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.MalformedRecordException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
@@ -81,14 +86,87 @@ public final class ReadOperations {
     public RecordPage fetch(
             CallContext call, LogInfo log, long fromOffset, long maxRecords, long maxBytes, Consumer<Runnable> release)
             throws ServiceException {
+        return fetch(call, log, new PageReader.Query(fromOffset, log.endOffset(), maxRecords, maxBytes, null), release);
+    }
+
+    /**
+     * Like {@link #fetch}, but stops at an offset, and leaves whole batches that a Kafka producer has compressed in their stored form.
+     * {@link BatchCompression} recognises and expands these.
+     */
+    public RecordPage fetchAsStored(
+            CallContext call, LogInfo log, long fromOffset, long toOffset, long maxBytes, Consumer<Runnable> release)
+            throws ServiceException {
+        return fetch(
+                call, log, new PageReader.Query(fromOffset, toOffset, Long.MAX_VALUE, maxBytes, null, true), release);
+    }
+
+    /** Returns the offset below which no record of a log belongs to an open transaction. */
+    public long stableOffset(LogInfo log) {
+        return log.endOffset();
+    }
+
+    /** Starts to watch logs. The caller should then look at them once more before it waits. */
+    public LogWatch watch(List<LogInfo> logs) {
+        return tails.register(logs.stream().map(LogInfo::id).toList(), true, 0);
+    }
+
+    /** A record's offset, and its own time or else that of its batch. */
+    public record TimedOffset(long offset, long timeMs) {}
+
+    /** Returns the first record below {@code toOffset} whose time is at or after a time. Records need not be in the order of their times. */
+    public Optional<TimedOffset> findByRecordTime(CallContext call, LogInfo log, long timeMs, long toOffset)
+            throws ServiceException {
+        call.authorize(ServiceOperation.DESCRIBE, log.name());
+        return scanTimes(log, timeMs, toOffset).filter(found -> found.timeMs >= timeMs);
+    }
+
+    /** Returns the first record with the highest time below {@code toOffset}. */
+    public Optional<TimedOffset> findHighestRecordTime(CallContext call, LogInfo log, long toOffset)
+            throws ServiceException {
+        call.authorize(ServiceOperation.DESCRIBE, log.name());
+        return scanTimes(log, Long.MAX_VALUE, toOffset);
+    }
+
+    /** Returns the first record at or after a time, or else the one with the highest time. */
+    private Optional<TimedOffset> scanTimes(LogInfo log, long timeMs, long toOffset) throws ServiceException {
+        TimedOffset highest = null;
+        BatchView record = new BatchView();
+        for (long next = log.startOffset(); next < toOffset; ) {
+            List<Runnable> borrowed = new ArrayList<>();
+            try {
+                RecordPage page = replica.read(
+                        log, new PageReader.Query(next, toOffset, Long.MAX_VALUE, 256 << 10, null), borrowed::add);
+                for (RecordPage.Run run : page.runs()) {
+                    record.over(run.bytes());
+                    for (long offset = run.baseOffset(); record.next(); offset++) {
+                        long time = record.timeMs(run.timestampMs());
+                        if (offset >= next && (highest == null || time > highest.timeMs)) {
+                            highest = new TimedOffset(offset, time);
+                            if (time >= timeMs) {
+                                return Optional.of(highest);
+                            }
+                        }
+                    }
+                }
+                next = page.nextOffset();
+            } catch (MalformedRecordException e) {
+                throw ServiceException.from(e);
+            } finally {
+                borrowed.forEach(Runnable::run);
+            }
+        }
+        return Optional.ofNullable(highest);
+    }
+
+    private RecordPage fetch(CallContext call, LogInfo log, PageReader.Query query, Consumer<Runnable> release)
+            throws ServiceException {
         call.authorize(ServiceOperation.READ, log.name());
-        LogLookup.checkWithin(log, fromOffset);
-        if (fromOffset == log.endOffset()) {
-            return RecordPage.empty(fromOffset);
+        LogLookup.checkWithin(log, query.fromOffset());
+        if (query.fromOffset() >= query.toOffset()) {
+            return RecordPage.empty(query.fromOffset());
         }
         MeteredReader reader = new MeteredReader(replica, quotas, metrics, call);
-        RecordPage page = reader.read(
-                log, new PageReader.Query(fromOffset, log.endOffset(), maxRecords, maxBytes, null), release);
+        RecordPage page = reader.read(log, query, release);
         if (page == null) {
             throw quotas.refuseRead();
         }

@@ -4,6 +4,7 @@ import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.LogIndex;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Queue;
@@ -50,9 +51,9 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
     private record LogTails(Set<Waiter> waiters, AtomicBoolean queued) {}
 
     /** The registration of one tail, whose thread calls the methods. */
-    final class Waiter implements AutoCloseable {
+    final class Waiter implements LogWatch {
         private final Thread thread = Thread.currentThread();
-        private final long logId;
+        private final List<Long> logIds;
         private final boolean leavesStaleNode;
         private final long beatNanos;
         private final long number = registrations.incrementAndGet();
@@ -62,8 +63,8 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
         /** Relative to {@link #startNanos}, so that it can be compared. Guarded by {@link #beating}. */
         private long checkNanos;
 
-        private Waiter(long logId, boolean leavesStaleNode, long beatNanos) {
-            this.logId = logId;
+        private Waiter(List<Long> logIds, boolean leavesStaleNode, long beatNanos) {
+            this.logIds = logIds;
             this.leavesStaleNode = leavesStaleNode;
             this.beatNanos = beatNanos;
         }
@@ -86,6 +87,21 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
             }
         }
 
+        @Override
+        public boolean awaitChange(Duration timeout) throws ServiceException {
+            if (!woken && !closed) {
+                LockSupport.parkNanos(TailWaiters.this, timeout.toNanos());
+            }
+            if (closed) {
+                throw ServiceException.unavailable("this node is stopping");
+            }
+            if (!woken) {
+                return false;
+            }
+            reset();
+            return true;
+        }
+
         private void wake() {
             woken = true;
             LockSupport.unpark(thread);
@@ -97,10 +113,12 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
             synchronized (beating) {
                 beating.remove(this);
             }
-            byLog.computeIfPresent(logId, (_, tails) -> {
-                tails.waiters.remove(this);
-                return tails.waiters.isEmpty() ? null : tails;
-            });
+            for (long logId : logIds) {
+                byLog.computeIfPresent(logId, (_, tails) -> {
+                    tails.waiters.remove(this);
+                    return tails.waiters.isEmpty() ? null : tails;
+                });
+            }
         }
     }
 
@@ -117,17 +135,24 @@ final class TailWaiters implements LogIndex.Listener, AutoCloseable {
      * @param beatNanos the tail is woken within a tick after it has sent nothing for this long; 0 for never
      */
     Waiter register(long logId, boolean leavesStaleNode, long beatNanos) {
-        Waiter waiter = new Waiter(logId, leavesStaleNode, beatNanos);
+        return register(List.of(logId), leavesStaleNode, beatNanos);
+    }
+
+    Waiter register(List<Long> logIds, boolean leavesStaleNode, long beatNanos) {
+        Waiter waiter = new Waiter(logIds, leavesStaleNode, beatNanos);
         if (beatNanos > 0) {
             synchronized (beating) {
                 beating.add(waiter); // the next tick moves it to its place
             }
         }
-        byLog.compute(logId, (_, known) -> {
-            LogTails tails = known != null ? known : new LogTails(ConcurrentHashMap.newKeySet(1), new AtomicBoolean());
-            tails.waiters.add(waiter);
-            return tails;
-        });
+        for (long logId : logIds) {
+            byLog.compute(logId, (_, known) -> {
+                LogTails tails =
+                        known != null ? known : new LogTails(ConcurrentHashMap.newKeySet(1), new AtomicBoolean());
+                tails.waiters.add(waiter);
+                return tails;
+            });
+        }
         all.add(waiter);
         LockSupport.unpark(waker); // it does not tick while there are no tails
         return waiter;

@@ -34,6 +34,8 @@ public final class BatchView {
     private long timeMs;
     private long timeToLiveMs;
     private boolean deletes;
+    private boolean nullValue;
+    private boolean nullHeaderValue;
 
     public BatchView() {}
 
@@ -91,6 +93,7 @@ public final class BatchView {
         timeMs = BatchWriter.BATCH_TIME;
         timeToLiveMs = BatchWriter.FOR_EVER;
         deletes = false;
+        nullValue = false;
         record.over(bytes, recordAt, recordEnd);
         while (record.hasNext()) {
             int start = record.at();
@@ -114,6 +117,8 @@ public final class BatchView {
                 timeMs = record.number();
             } else if (tag == FieldTags.DELETES) {
                 deletes = record.number() != 0;
+            } else if (tag == FieldTags.NULL_VALUE) {
+                nullValue = record.number() != 0;
             } else if (tag == FieldTags.TIME_TO_LIVE) {
                 timeToLiveMs = record.number();
                 if (timeToLiveMs < 0) {
@@ -133,6 +138,7 @@ public final class BatchView {
         int nameLength = 0;
         int headerValueAt = from;
         int headerValueLength = 0;
+        boolean isNull = false;
         header.over(bytes, from, from + length);
         while (header.hasNext()) {
             long tag = header.tag();
@@ -145,11 +151,14 @@ public final class BatchView {
                 headerValueLength = header.length();
                 headerValueAt = header.at();
                 header.jumpTo(headerValueAt + headerValueLength);
+            } else if (tag == FieldTags.NULL_HEADER_VALUE) {
+                isNull = header.number() != 0;
             } else {
                 header.skip(tag, LAST_HEADER_FIELD);
             }
         }
         if (consumer != null) {
+            nullHeaderValue = isNull && headerValueLength == 0;
             consumer.accept(
                     StandardCharsets.UTF_8
                             .decode(bytes.slice(nameAt, nameLength))
@@ -187,6 +196,16 @@ public final class BatchView {
     /** Returns whether the record deletes its key. */
     public boolean deletes() {
         return deletes;
+    }
+
+    /** Returns whether Kafka's clients see a null value instead of an empty one, as they do for every delete. */
+    public boolean hasNullValue() {
+        return deletes || (nullValue && keyAt == ABSENT && valueLength == 0);
+    }
+
+    /** Like {@link #hasNullValue}, for the header that {@link #eachHeader} is passing to its consumer. */
+    public boolean hasNullHeaderValue() {
+        return nullHeaderValue;
     }
 
     public int headerCount() {

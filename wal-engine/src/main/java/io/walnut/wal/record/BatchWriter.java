@@ -17,13 +17,20 @@ public final class BatchWriter {
     public static final long FOR_EVER = 0;
 
     private static final int FIRST_CAPACITY = 256;
-    private static final int DELETES_BYTES = 2;
+    private static final int FLAG_BYTES = 2;
 
-    private byte[] buffer = new byte[FIRST_CAPACITY];
+    private byte[] buffer;
     private int size;
     private int count;
 
-    public BatchWriter() {}
+    public BatchWriter() {
+        this(FIRST_CAPACITY);
+    }
+
+    /** Creates a writer whose buffer does not have to grow for a batch of up to this length. */
+    public BatchWriter(int capacityBytes) {
+        buffer = new byte[capacityBytes];
+    }
 
     /** Adds a record that consists only of a value. */
     public BatchWriter put(byte[] value) {
@@ -70,6 +77,30 @@ public final class BatchWriter {
         return this;
     }
 
+    /**
+     * Adds a record as Kafka has it. With a key, a null value makes it a delete.
+     *
+     * @param timeMs time of the record in milliseconds since the epoch, or {@link #BATCH_TIME}
+     */
+    public BatchWriter add(@Nullable ByteBuffer key, @Nullable ByteBuffer value, List<Header> headers, long timeMs) {
+        writeLength(
+                key == null ? 0 : fieldSize(key.remaining()),
+                value == null ? FLAG_BYTES : optionalSize(value.remaining()),
+                headers,
+                timesSize(timeMs, FOR_EVER));
+        if (key != null) {
+            bytes(FieldTags.KEY, key);
+        }
+        if (value != null && value.hasRemaining()) {
+            bytes(FieldTags.VALUE, value);
+        }
+        headersAndTime(headers, timeMs);
+        if (value == null) {
+            number(key == null ? FieldTags.NULL_VALUE : FieldTags.DELETES, 1);
+        }
+        return this;
+    }
+
     /** Returns the length of the batch so far. */
     public int size() {
         return size;
@@ -94,12 +125,23 @@ public final class BatchWriter {
     /** Writes the length of the record, and its key. */
     private void begin(
             byte @Nullable [] key, int valueLength, List<Header> headers, long timeMs, long ttlMs, boolean deletes) {
-        int length = Math.addExact(
-                key == null ? 0 : fieldSize(key.length), deletes ? DELETES_BYTES : optionalSize(valueLength));
+        writeLength(
+                key == null ? 0 : fieldSize(key.length),
+                deletes ? FLAG_BYTES : optionalSize(valueLength),
+                headers,
+                timesSize(timeMs, ttlMs));
+        if (key != null) {
+            bytes(FieldTags.KEY, key);
+        }
+    }
+
+    /** Makes room for a record whose fields have these encoded sizes, and writes its tag and length. */
+    private void writeLength(int keySize, int valueSize, List<Header> headers, int timesSize) {
+        int length = Math.addExact(keySize, valueSize);
         for (int i = 0; i < headers.size(); i++) {
             length = Math.addExact(length, fieldSize(headerSize(headers.get(i))));
         }
-        length = Math.addExact(length, timesSize(timeMs, ttlMs));
+        length = Math.addExact(length, timesSize);
         int needed = Math.addExact(size, fieldSize(length));
         if (needed > buffer.length) {
             buffer =
@@ -107,9 +149,6 @@ public final class BatchWriter {
         }
         buffer[size++] = FieldTags.RECORD;
         varint(length);
-        if (key != null) {
-            bytes(FieldTags.KEY, key);
-        }
         count++;
     }
 
@@ -123,6 +162,8 @@ public final class BatchWriter {
             }
             if (header.value.length > 0) {
                 bytes(FieldTags.VALUE, header.value);
+            } else if (header.nullValue) {
+                number(FieldTags.NULL_HEADER_VALUE, 1);
             }
         }
         if (timeMs != BATCH_TIME) {
@@ -135,7 +176,9 @@ public final class BatchWriter {
     }
 
     private static int headerSize(Header header) {
-        return Math.addExact(optionalSize(header.nameBytes.length), optionalSize(header.value.length));
+        return Math.addExact(
+                optionalSize(header.nameBytes.length),
+                header.nullValue ? FLAG_BYTES : optionalSize(header.value.length));
     }
 
     private static int optionalSize(int length) {
@@ -155,6 +198,13 @@ public final class BatchWriter {
         varint(source.length);
         System.arraycopy(source, 0, buffer, size, source.length);
         size += source.length;
+    }
+
+    private void bytes(byte tag, ByteBuffer source) {
+        buffer[size++] = tag;
+        varint(source.remaining());
+        source.get(source.position(), buffer, size, source.remaining());
+        size += source.remaining();
     }
 
     private void number(byte tag, long value) {

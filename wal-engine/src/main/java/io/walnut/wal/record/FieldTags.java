@@ -13,6 +13,8 @@ final class FieldTags {
     static final byte TIME = 0x20;
     static final byte DELETES = 0x28;
     static final byte TIME_TO_LIVE = 0x30;
+    static final byte NULL_VALUE = 0x38;
+    static final byte NULL_HEADER_VALUE = 0x18;
 
     private FieldTags() {}
 }

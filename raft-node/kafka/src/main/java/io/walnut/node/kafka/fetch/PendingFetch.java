@@ -1,0 +1,254 @@
+package io.walnut.node.kafka.fetch;
+
+import io.walnut.node.kafka.records.KafkaBatchWriter;
+import io.walnut.node.kafka.wire.KafkaErrors;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.LogWatch;
+import io.walnut.node.service.ReadOperations;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.LogInfo;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.apache.kafka.common.IsolationLevel;
+import org.apache.kafka.common.message.FetchRequestData.FetchPartition;
+import org.apache.kafka.common.message.FetchRequestData.FetchTopic;
+import org.apache.kafka.common.message.FetchResponseData;
+import org.apache.kafka.common.message.FetchResponseData.FetchableTopicResponse;
+import org.apache.kafka.common.message.FetchResponseData.PartitionData;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.requests.FetchRequest;
+import org.apache.kafka.common.requests.FetchResponse;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Collects the records for one Fetch request until it has enough or its time is up. For one thread. */
+final class PendingFetch {
+    private static final Logger LOG = LoggerFactory.getLogger(PendingFetch.class);
+
+    private static final int MAX_RESPONSE_BYTES = 8 << 20;
+    private static final int PAGE_BYTES = 1 << 20;
+    private static final Duration MAX_WAIT = Duration.ofMinutes(1);
+
+    /** How long a fetch waits for memory, and how often it checks whether its client has gone or others need its memory. */
+    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+
+    private static final short FIRST_VERSION_WITH_STORAGE_ERROR = 6;
+    private static final short FIRST_VERSION_WITH_ZSTD = 10;
+
+    private final KafkaRequest<FetchRequest> request;
+    private final ReadOperations reads;
+    private final PartitionLookup lookup;
+    private final int maxBytes;
+    private final List<Part> parts = new ArrayList<>();
+    private final FetchResponseData response = new FetchResponseData();
+    private int bytes;
+
+    /** Set after an error or when a limit is reached, so that waiting would not help. */
+    private boolean finished;
+
+    /** Set when a quota, the node's memory or the size of the response allows no further read. */
+    private boolean throttled;
+
+    private static final class Part {
+        final String topic;
+        final FetchPartition wanted;
+        final PartitionData response;
+        long nextOffset;
+
+        @Nullable
+        LogInfo log;
+
+        @Nullable
+        KafkaBatchWriter records;
+
+        Part(String topic, FetchPartition wanted) {
+            this.topic = topic;
+            this.wanted = wanted;
+            this.nextOffset = wanted.fetchOffset();
+            this.response = FetchResponse.partitionResponse(wanted.partition(), Errors.NONE)
+                    .setRecords(MemoryRecords.EMPTY);
+        }
+    }
+
+    PendingFetch(KafkaRequest<FetchRequest> request, ReadOperations reads, PartitionLookup lookup) {
+        this.request = request;
+        this.reads = reads;
+        this.lookup = lookup;
+        this.maxBytes = Math.clamp(request.body().maxBytes(), 0, MAX_RESPONSE_BYTES);
+        for (FetchTopic topic : request.body().data().topics()) {
+            var ofTopic = new FetchableTopicResponse().setTopic(topic.topic());
+            response.responses().add(ofTopic);
+            for (FetchPartition partition : topic.partitions()) {
+                parts.add(new Part(topic.topic(), partition));
+                ofTopic.partitions().add(parts.getLast().response);
+            }
+        }
+        if (request.body().maxBytes() > MAX_RESPONSE_BYTES && !parts.isEmpty()) {
+            // The client does not expect this node's limit, and may always name its partitions in the same order.
+            Collections.rotate(parts, ThreadLocalRandom.current().nextInt(parts.size()));
+        }
+    }
+
+    FetchResponse complete() throws ServiceException {
+        long deadlineNanos = System.nanoTime()
+                + Math.min(
+                        MAX_WAIT.toNanos(),
+                        TimeUnit.MILLISECONDS.toNanos(request.body().maxWait()));
+        collect();
+        if (needsMore(deadlineNanos)) {
+            try (LogWatch watch = reads.watch(
+                    parts.stream().map(part -> Objects.requireNonNull(part.log)).toList())) {
+                collect();
+                while (needsMore(deadlineNanos)) {
+                    if (watch.awaitChange(
+                            Duration.ofNanos(Math.min(CHECK_INTERVAL.toNanos(), deadlineNanos - System.nanoTime())))) {
+                        collect();
+                    }
+                }
+            }
+        }
+        return FetchResponse.of(response);
+    }
+
+    /** Sends the consumer to another broker, without records. */
+    FetchResponse redirect(int brokerId) {
+        for (Part part : parts) {
+            try {
+                LogInfo _ = locate(part); // consumers come back to have an offset out of range confirmed
+                part.response.setPreferredReadReplica(brokerId);
+            } catch (ServiceException e) {
+                fail(part, KafkaErrors.of(e));
+            }
+        }
+        return FetchResponse.of(response);
+    }
+
+    FetchResponse fail(Errors error) {
+        parts.forEach(part -> fail(part, error));
+        return FetchResponse.of(response);
+    }
+
+    private void fail(Part part, Errors error) {
+        boolean unknown =
+                error == Errors.KAFKA_STORAGE_ERROR && request.body().version() < FIRST_VERSION_WITH_STORAGE_ERROR;
+        part.response
+                .setErrorCode((unknown ? Errors.NOT_LEADER_OR_FOLLOWER : error).code())
+                .setRecords(MemoryRecords.EMPTY);
+        finished = true;
+    }
+
+    private boolean needsMore(long deadlineNanos) {
+        return !finished
+                && bytes < request.body().minBytes()
+                && deadlineNanos - System.nanoTime() > 0
+                && !request.cancelled().getAsBoolean()
+                && !request.responseMemory().blocksOthers();
+    }
+
+    private void collect() throws ServiceException {
+        for (Part part : parts) {
+            try {
+                collect(part);
+            } catch (ServiceException.Overloaded e) {
+                throttled = true;
+                finished = true;
+            } catch (ServiceException e) {
+                if (part.records == null) {
+                    fail(part, KafkaErrors.of(e));
+                }
+                finished = true; // otherwise the consumer first gets the records before the failure
+            } catch (IOException e) {
+                LOG.warn(
+                        "topic={} partition={}: cannot serve a fetch: {}",
+                        part.topic,
+                        part.wanted.partition(),
+                        e.getMessage());
+                fail(part, Errors.KAFKA_STORAGE_ERROR);
+            }
+        }
+        Optional<String> stale = bytes == 0 ? reads.stale() : Optional.empty();
+        if (stale.isPresent()) {
+            throw ServiceException.unavailable("this node " + stale.get());
+        }
+    }
+
+    private LogInfo locate(Part part) throws ServiceException {
+        LogInfo log = lookup.find(ServiceOperation.READ, part.topic, part.wanted.partition(), part.nextOffset);
+        if (part.log != null && part.log.id() != log.id()) {
+            throw ServiceException.deleted(log.name());
+        }
+        part.log = log;
+        part.response
+                .setLogStartOffset(log.startOffset())
+                .setHighWatermark(log.endOffset())
+                .setLastStableOffset(reads.stableOffset(log));
+        if (part.nextOffset < log.startOffset() || part.nextOffset > log.endOffset()) {
+            throw ServiceException.of(
+                    part.nextOffset > log.endOffset()
+                            ? ServiceException.Code.OFFSET_BEYOND_END
+                            : ServiceException.Code.OFFSET_TRIMMED,
+                    "there is no offset " + part.nextOffset);
+        }
+        return log;
+    }
+
+    private void collect(Part part) throws ServiceException, IOException {
+        LogInfo log = locate(part);
+
+        long toOffset = request.body().isolationLevel() == IsolationLevel.READ_COMMITTED
+                ? part.response.lastStableOffset()
+                : log.endOffset();
+        while (part.nextOffset < toOffset) {
+            if (throttled || !addPage(part, log, toOffset)) {
+                finished = true;
+                return;
+            }
+        }
+    }
+
+    /** Returns whether there is room for another page. Only the first batch of a response may exceed the client's limits. */
+    private boolean addPage(Part part, LogInfo log, long toOffset) throws ServiceException, IOException {
+        KafkaBatchWriter out = part.records != null
+                ? part.records
+                : new KafkaBatchWriter(request.body().version() >= FIRST_VERSION_WITH_ZSTD);
+        int before = out.size();
+        int room = Math.min(maxBytes - bytes, Math.max(0, part.wanted.partitionMaxBytes()) - before);
+        if (room <= 0 && bytes > 0) {
+            return false;
+        }
+        int pageBytes = Math.clamp(room, 1, PAGE_BYTES);
+        if (!request.responseMemory().tryGrow(pageBytes, bytes == 0 ? CHECK_INTERVAL : Duration.ZERO)) {
+            throttled = true;
+            return false;
+        }
+        List<Runnable> borrowed = new ArrayList<>();
+        try {
+            long next = out.add(
+                    reads.fetchAsStored(request.call(), log, part.nextOffset, toOffset, pageBytes, borrowed::add),
+                    room);
+            int added = out.size() - before;
+            if (added > room && bytes > 0) {
+                throttled = added > maxBytes - bytes; // or each further partition would be read in vain
+                return false;
+            }
+            bytes += added;
+            part.nextOffset = next;
+            part.records = out;
+            part.response.setRecords(out.records());
+            return next >= toOffset || added < room / 2;
+        } finally {
+            borrowed.forEach(Runnable::run);
+            request.responseMemory().resize(bytes);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+package io.walnut.node.kafka.produce;
+
+import io.walnut.node.kafka.records.KafkaBatchReader;
+import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.kafka.wire.Apis;
+import io.walnut.node.kafka.wire.CloseConnectionException;
+import io.walnut.node.kafka.wire.KafkaErrors;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.AppendReceipt;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.ProducerPosition;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.common.InvalidRecordException;
+import org.apache.kafka.common.errors.ApiException;
+import org.apache.kafka.common.errors.InvalidRequiredAcksException;
+import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.message.ProduceRequestData.PartitionProduceData;
+import org.apache.kafka.common.message.ProduceRequestData.TopicProduceData;
+import org.apache.kafka.common.message.ProduceResponseData;
+import org.apache.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
+import org.apache.kafka.common.message.ProduceResponseData.TopicProduceResponse;
+import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.common.record.internal.BaseRecords;
+import org.apache.kafka.common.record.internal.DefaultRecordBatch;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.requests.AbstractResponse;
+import org.apache.kafka.common.requests.ProduceRequest;
+import org.apache.kafka.common.requests.ProduceResponse;
+import org.jspecify.annotations.Nullable;
+
+/** Appends the batches of Produce requests. Every acknowledgement waits for a majority, whatever {@code acks} says. */
+public final class ProduceApi {
+    private static final Duration LONGEST_DELAY = Duration.ofSeconds(20);
+
+    private final NodeService service;
+    private final Topics topics;
+    private final ProduceErrors errors = new ProduceErrors();
+
+    public ProduceApi(NodeService service, Topics topics) {
+        this.service = service;
+        this.topics = topics;
+    }
+
+    public void addTo(Apis apis) {
+        // Only 3 and later are accepted, but librdkafka before 2.11 does not compress unless it sees 0.
+        apis.addPipelined(ApiKeys.PRODUCE, 0, 11, ProduceRequest.class, this::produce);
+    }
+
+    private CompletableFuture<Optional<AbstractResponse>> produce(KafkaRequest<ProduceRequest> request) {
+        short acks = request.body().acks();
+        if (acks < -1 || acks > 1) {
+            throw new InvalidRequiredAcksException("acks is " + acks + "; expected all, 0 or 1");
+        }
+        long deadlineNanos = System.nanoTime()
+                + Math.min(
+                        LONGEST_DELAY.toNanos(),
+                        TimeUnit.MILLISECONDS.toNanos(request.body().timeout() / 2));
+        var data = new ProduceResponseData();
+        List<CompletableFuture<?>> appends = new ArrayList<>();
+        for (TopicProduceData topic : request.body().data().topicData()) {
+            var ofTopic = new TopicProduceResponse().setName(topic.name());
+            data.responses().add(ofTopic);
+            for (PartitionProduceData partition : topic.partitionData()) {
+                var response = new PartitionProduceResponse()
+                        .setIndex(partition.index())
+                        .setBaseOffset(-1);
+                ofTopic.partitionResponses().add(response);
+                try {
+                    appends.add(append(request, topic.name(), partition, deadlineNanos, response));
+                } catch (ApiException e) {
+                    response.setErrorCode(Errors.forException(e).code()).setErrorMessage(e.getMessage());
+                } catch (ServiceException e) {
+                    response.setErrorCode(KafkaErrors.of(e).code()).setErrorMessage(e.getMessage());
+                }
+            }
+        }
+        return CompletableFuture.allOf(appends.toArray(CompletableFuture<?>[]::new))
+                .thenApply(_ -> acks == 0 ? withoutResponse(data) : Optional.of(new ProduceResponse(data)));
+    }
+
+    /** Closing the connection is the only way to make such a producer look for the leader again. */
+    private static Optional<AbstractResponse> withoutResponse(ProduceResponseData data) {
+        for (TopicProduceResponse topic : data.responses()) {
+            for (PartitionProduceResponse partition : topic.partitionResponses()) {
+                if (partition.errorCode() != Errors.NONE.code()) {
+                    throw new CloseConnectionException("an append with acks=0 has failed: " + partition.errorMessage());
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    private CompletableFuture<?> append(
+            KafkaRequest<ProduceRequest> request,
+            String topic,
+            PartitionProduceData partition,
+            long deadlineNanos,
+            PartitionProduceResponse response)
+            throws ServiceException {
+        String log = topics.logName(topic, partition.index());
+        request.call().authorize(ServiceOperation.APPEND, log);
+        var settings = topics.produceSettings(topic);
+        ByteBuffer bytes = singleBatch(request.body().version(), partition.records());
+        if (bytes.remaining() > settings.maxMessageBytes()) {
+            throw new RecordTooLargeException("the batch has " + bytes.remaining()
+                    + " bytes; the limit of this topic is " + settings.maxMessageBytes()
+                    + " (max.message.bytes): send smaller batches, or raise the limit");
+        }
+        DefaultRecordBatch header = KafkaBatchReader.header(bytes);
+        NewBatch batch = new NewBatch(
+                log,
+                bytes,
+                header.countOrNull(),
+                0,
+                stamp(log, header),
+                OptionalLong.empty(),
+                Command.NO_EPOCH,
+                "",
+                (policy, maxBytes) -> KafkaBatchReader.transcode(
+                        bytes, new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes)));
+        long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
+        return appendWhenAdmitted(request.call(), batch, deadlineNanos).handle((receipt, failure) -> {
+            if (failure != null) {
+                errors.report(batch, ServiceException.from(failure), response);
+                return response;
+            }
+            errors.appended(batch);
+            return response.setBaseOffset(receipt.firstOffset())
+                    .setLogStartOffset(startOffset)
+                    .setLogAppendTimeMs(settings.logAppendTime() ? receipt.timestampMs() : -1);
+        });
+    }
+
+    /** Waits while a quota or the node is exhausted. After a refusal, later batches of the connection would overtake this one. */
+    private CompletableFuture<AppendReceipt> appendWhenAdmitted(CallContext call, NewBatch batch, long deadlineNanos) {
+        while (true) {
+            CompletableFuture<AppendReceipt> result = service.appends().append(call, batch);
+            long leftNanos = deadlineNanos - System.nanoTime();
+            if (leftNanos <= 0
+                    || !result.isCompletedExceptionally()
+                    || !(result.exceptionNow() instanceof ServiceException.Overloaded busy)) {
+                return result;
+            }
+            LockSupport.parkNanos(Math.min(leftNanos, TimeUnit.MILLISECONDS.toNanos(busy.retryAfterMs)));
+        }
+    }
+
+    private static ByteBuffer singleBatch(short version, @Nullable BaseRecords sent) {
+        if (!(sent instanceof MemoryRecords records)
+                || records.sizeInBytes() < DefaultRecordBatch.RECORD_BATCH_OVERHEAD) {
+            throw new InvalidRecordException("the request has no batch for this partition");
+        }
+        ProduceRequest.validateRecords(version, records);
+        DefaultRecordBatch batch = KafkaBatchReader.header(records.buffer());
+        if (batch.sizeInBytes() != records.sizeInBytes()) {
+            throw new InvalidRecordException("found more bytes after the batch; expected one batch for each partition");
+        }
+        if (batch.isControlBatch()
+                || batch.timestampType() != TimestampType.CREATE_TIME
+                || batch.deleteHorizonMs().isPresent()) {
+            throw new InvalidRecordException("the batch has an attribute that only a broker may set");
+        }
+        return records.buffer();
+    }
+
+    private NewBatch.@Nullable Stamp stamp(String log, DefaultRecordBatch batch) {
+        if (!batch.hasProducerId() && !batch.isTransactional()) {
+            return null;
+        }
+        if (!batch.hasProducerId() || batch.producerEpoch() < 0 || batch.baseSequence() < 0) {
+            throw new InvalidRecordException("the batch lacks the id, the epoch or the sequence of its producer");
+        }
+        long expected = service.producers()
+                .position(log, batch.producerId())
+                .filter(known -> known.epoch() == batch.producerEpoch())
+                .map(ProducerPosition::nextSequence)
+                .orElse(0L);
+        return new NewBatch.Stamp(
+                batch.producerId(),
+                batch.producerEpoch(),
+                widen(batch.baseSequence(), expected),
+                OptionalLong.empty(),
+                batch.isTransactional());
+    }
+
+    /** Kafka's sequences wrap at 2^31. Returns the sequence nearest to the expected one that has these low bits. */
+    static long widen(int sequence, long expected) {
+        int distance = ((sequence - (int) expected) << 1) >> 1;
+        return expected + distance < 0 ? sequence : expected + distance;
+    }
+}

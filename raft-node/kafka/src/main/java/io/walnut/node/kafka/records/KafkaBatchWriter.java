@@ -1,0 +1,223 @@
+package io.walnut.node.kafka.records;
+
+import com.google.protobuf.DiscardUnknownFieldsParser;
+import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.BatchWriter;
+import io.walnut.wal.record.MalformedRecordException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.CRC32C;
+import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.common.record.internal.CompressionType;
+import org.apache.kafka.common.record.internal.ControlRecordType;
+import org.apache.kafka.common.record.internal.DefaultRecordBatch;
+import org.apache.kafka.common.record.internal.EndTransactionMarker;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.RecordBatch;
+import org.apache.kafka.common.utils.internals.ByteUtils;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects pages of one log as Kafka's batches. It writes the fields of records itself, because Kafka's builder copies from mapped
+ * segments one byte at a time. For one thread.
+ */
+public final class KafkaBatchWriter {
+    private static final int NULL_LENGTH = -1;
+
+    private final boolean acceptsZstd;
+    private final BatchView record = new BatchView();
+
+    /** The names and values of the current record's headers. */
+    private final List<@Nullable ByteBuffer> headerFields = new ArrayList<>();
+
+    private ByteBuffer out = ByteBuffer.allocate(0);
+
+    /** @param acceptsZstd whether the consumer can decompress that codec */
+    public KafkaBatchWriter(boolean acceptsZstd) {
+        this.acceptsZstd = acceptsZstd;
+    }
+
+    /**
+     * Adds a page that covers at least one offset. Stops before a batch that would exceed the limit, unless that is the page's first.
+     *
+     * @return the offset at which to continue
+     * @throws IOException if a batch does not have its checksum. The writer must then be discarded
+     */
+    public long add(RecordPage page, int maxBytes) throws IOException {
+        int start = size();
+        long next = -1;
+        makeRoom(Math.toIntExact(page.bytes() + (page.runs().size() + 1L) * DefaultRecordBatch.RECORD_BATCH_OVERHEAD));
+        for (RecordPage.Run run : page.runs()) {
+            int before = size();
+            add(run);
+            if (before > start && size() - start > maxBytes) {
+                out.position(before);
+                return next;
+            }
+            next = run.baseOffset() + run.count();
+        }
+        if (next < page.nextOffset()) {
+            addGap(page.nextOffset() - 1);
+        }
+        return page.nextOffset();
+    }
+
+    public int size() {
+        return out.position();
+    }
+
+    public MemoryRecords records() {
+        return MemoryRecords.readableRecords(out.slice(0, size()));
+    }
+
+    private void add(RecordPage.Run run) throws IOException {
+        int start = size();
+        ByteBuffer original = BatchCompression.kafkaBatch(run.bytes());
+        boolean intact;
+        if (original != null
+                && (acceptsZstd || KafkaBatchReader.header(original).compressionType() != CompressionType.ZSTD)) {
+            copy(original);
+            // The producer's checksum does not cover these two fields, so it reaches the consumer.
+            DefaultRecordBatch batch = KafkaBatchReader.header(out.slice(start, size() - start));
+            batch.setLastOffset(run.baseOffset() + run.count() - 1);
+            batch.setPartitionLeaderEpoch(RecordBatch.NO_PARTITION_LEADER_EPOCH);
+            intact = batch.isValid();
+        } else {
+            ByteBuffer records = BatchCompression.expand(run.bytes());
+            try {
+                encode(run, records);
+            } catch (MalformedRecordException e) {
+                out.position(start);
+                encodeKnownFields(run, records);
+            }
+            // Last, so that the new checksum cannot cover bytes that were altered after this check.
+            CRC32C crc = new CRC32C();
+            crc.update(records.duplicate());
+            intact = (int) crc.getValue() == run.crc32c();
+        }
+        if (!intact) {
+            throw new IOException(
+                    "the batch at offset " + run.baseOffset() + " does not have the checksum of its writer");
+        }
+    }
+
+    /** A gRPC client may have appended valid Protobuf that the record codec does not know, such as a group. */
+    private void encodeKnownFields(RecordPage.Run run, ByteBuffer records) throws IOException {
+        var known = DiscardUnknownFieldsParser.wrap(io.walnut.protocol.v1.RecordBatch.parser())
+                .parseFrom(records.duplicate());
+        try {
+            encode(run, ByteBuffer.wrap(known.toByteArray()));
+        } catch (MalformedRecordException e) {
+            throw new IOException("the batch at offset " + run.baseOffset() + " is malformed", e);
+        }
+    }
+
+    private void encode(RecordPage.Run run, ByteBuffer records) throws MalformedRecordException {
+        int start = size();
+        makeRoom(DefaultRecordBatch.RECORD_BATCH_OVERHEAD);
+        out.position(start + DefaultRecordBatch.RECORD_BATCH_OVERHEAD);
+        long firstMs = 0;
+        long highestMs = RecordBatch.NO_TIMESTAMP;
+        boolean hasOwnTimes = false;
+        record.over(records);
+        while (record.next()) {
+            long timeMs = Math.max(
+                    RecordBatch.NO_TIMESTAMP, record.timeMs(run.timestampMs())); // Kafka has no time before 1970
+            firstMs = record.ordinal() == 0 ? timeMs : firstMs;
+            highestMs = Math.max(highestMs, timeMs);
+            hasOwnTimes |= record.timeMs(BatchWriter.BATCH_TIME) != BatchWriter.BATCH_TIME;
+            encodeRecord(timeMs - firstMs);
+        }
+        DefaultRecordBatch.writeHeader(
+                out.slice(start, size() - start),
+                run.baseOffset(),
+                run.count() - 1,
+                size() - start,
+                RecordBatch.MAGIC_VALUE_V2,
+                CompressionType.NONE,
+                hasOwnTimes ? TimestampType.CREATE_TIME : TimestampType.LOG_APPEND_TIME,
+                firstMs,
+                highestMs,
+                RecordBatch.NO_PRODUCER_ID,
+                RecordBatch.NO_PRODUCER_EPOCH,
+                RecordBatch.NO_SEQUENCE,
+                false,
+                false,
+                false,
+                RecordBatch.NO_PARTITION_LEADER_EPOCH,
+                run.count());
+    }
+
+    private void encodeRecord(long timeDeltaMs) {
+        ByteBuffer key = record.key();
+        ByteBuffer value = record.hasNullValue() ? null : record.value();
+        headerFields.clear();
+        record.eachHeader((name, headerValue) -> {
+            headerFields.add(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)));
+            headerFields.add(record.hasNullHeaderValue() ? null : headerValue);
+        });
+        int length = 1
+                + ByteUtils.sizeOfVarlong(timeDeltaMs)
+                + ByteUtils.sizeOfVarint(record.ordinal())
+                + fieldSize(key)
+                + fieldSize(value)
+                + ByteUtils.sizeOfVarint(record.headerCount());
+        for (ByteBuffer field : headerFields) {
+            length += fieldSize(field);
+        }
+        makeRoom(ByteUtils.sizeOfVarint(length) + length);
+        ByteUtils.writeVarint(length, out);
+        out.put((byte) 0); // attributes
+        ByteUtils.writeVarlong(timeDeltaMs, out);
+        ByteUtils.writeVarint(record.ordinal(), out);
+        writeField(key);
+        writeField(value);
+        ByteUtils.writeVarint(record.headerCount(), out);
+        headerFields.forEach(this::writeField);
+    }
+
+    private static int fieldSize(@Nullable ByteBuffer field) {
+        return field == null
+                ? ByteUtils.sizeOfVarint(NULL_LENGTH)
+                : ByteUtils.sizeOfVarint(field.remaining()) + field.remaining();
+    }
+
+    private void writeField(@Nullable ByteBuffer field) {
+        ByteUtils.writeVarint(field == null ? NULL_LENGTH : field.remaining(), out);
+        if (field != null && field.hasRemaining()) {
+            out.put(field);
+        }
+    }
+
+    /**
+     * Moves the consumer's position over offsets without records. Connect and Streams wait until it reaches the end of the log. This
+     * takes a control batch, because kafkajs ignores an empty one.
+     */
+    private void addGap(long lastOffset) {
+        copy(MemoryRecords.withEndTransactionMarker(
+                        lastOffset,
+                        0,
+                        RecordBatch.NO_PARTITION_LEADER_EPOCH,
+                        0,
+                        (short) 0,
+                        new EndTransactionMarker(ControlRecordType.COMMIT, 0))
+                .buffer());
+    }
+
+    private void copy(ByteBuffer batch) {
+        makeRoom(batch.remaining());
+        out.put(batch);
+    }
+
+    private void makeRoom(int bytes) {
+        if (out.remaining() < bytes) {
+            out = ByteBuffer.allocate(Math.max(size() + bytes, size() + size() / 2))
+                    .put(out.flip());
+        }
+    }
+}

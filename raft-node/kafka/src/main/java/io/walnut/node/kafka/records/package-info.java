@@ -1,0 +1,5 @@
+/** Converts between Kafka's record batches and Walnut's. */
+@NullMarked
+package io.walnut.node.kafka.records;
+
+import org.jspecify.annotations.NullMarked;
