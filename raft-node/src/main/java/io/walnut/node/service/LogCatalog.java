@@ -2,6 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.security.Scope;
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
@@ -94,6 +95,12 @@ public final class LogCatalog {
     /** Returns the text that a protocol has stored with a log; empty if the log is gone. */
     public String attributes(long logId) {
         return replica.attributes(logId);
+    }
+
+    /** Returns the size of a log's batches, or empty if there is no such log. Unlike the other lookups, it may read index files. */
+    public Optional<Long> sizeBytes(String name) throws ServiceException {
+        return LogLookup.fromIndex(name, () -> Optional.of(replica.details(name)))
+                .map(LogDetails::bytes);
     }
 
     /** Throws unless the caller may perform an operation on each log of a series, from the number {@code from} on. */

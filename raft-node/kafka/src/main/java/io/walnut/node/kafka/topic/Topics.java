@@ -199,7 +199,8 @@ public final class Topics {
         return logs.find(log).isPresent();
     }
 
-    private Uuid id(LogInfo first) {
+    /** Returns the id of the topic whose partition 0 is this log. */
+    public Uuid id(LogInfo first) {
         return new Uuid(clusterBits, first.id());
     }
 

@@ -1,0 +1,139 @@
+package io.walnut.node.kafka.admin;
+
+import io.walnut.node.kafka.broker.Brokers;
+import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.EndpointType;
+import org.apache.kafka.common.Node;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.errors.MismatchedEndpointTypeException;
+import org.apache.kafka.common.errors.PolicyViolationException;
+import org.apache.kafka.common.message.DescribeClusterResponseData;
+import org.apache.kafka.common.message.DescribeClusterResponseData.DescribeClusterBroker;
+import org.apache.kafka.common.message.DescribeLogDirsResponseData;
+import org.apache.kafka.common.message.DescribeLogDirsResponseData.DescribeLogDirsPartition;
+import org.apache.kafka.common.message.DescribeLogDirsResponseData.DescribeLogDirsResult;
+import org.apache.kafka.common.message.DescribeLogDirsResponseData.DescribeLogDirsTopic;
+import org.apache.kafka.common.message.ListPartitionReassignmentsResponseData;
+import org.apache.kafka.common.requests.DescribeClusterRequest;
+import org.apache.kafka.common.requests.DescribeClusterResponse;
+import org.apache.kafka.common.requests.DescribeLogDirsRequest;
+import org.apache.kafka.common.requests.DescribeLogDirsResponse;
+import org.apache.kafka.common.requests.ListPartitionReassignmentsRequest;
+import org.apache.kafka.common.requests.ListPartitionReassignmentsResponse;
+import org.apache.kafka.common.requests.MetadataResponse;
+
+/** Answers DescribeCluster, DescribeLogDirs and ListPartitionReassignments from this node's view. Thread-safe. */
+final class ClusterInfoApi {
+    private static final Map<AclOperation, ServiceOperation> OPERATIONS = Map.of(
+            AclOperation.DESCRIBE, ServiceOperation.STATUS,
+            AclOperation.DESCRIBE_CONFIGS, ServiceOperation.STATUS,
+            AclOperation.IDEMPOTENT_WRITE, ServiceOperation.STATUS,
+            AclOperation.CREATE, ServiceOperation.CREATE, // on the empty name, which only a grant on all logs covers
+            AclOperation.ALTER, ServiceOperation.CHANGE_CLUSTER,
+            AclOperation.ALTER_CONFIGS, ServiceOperation.CHANGE_CLUSTER,
+            AclOperation.CLUSTER_ACTION, ServiceOperation.CHANGE_CLUSTER);
+
+    private static final int PARTITION_BYTES = 200;
+
+    private final LogCatalog logs;
+    private final Topics topics;
+    private final Brokers brokers;
+    private final Path dataDirectory;
+
+    ClusterInfoApi(LogCatalog logs, Topics topics, Brokers brokers, Path dataDirectory) {
+        this.logs = logs;
+        this.topics = topics;
+        this.brokers = brokers;
+        this.dataDirectory = dataDirectory;
+    }
+
+    static int authorizedOperations(CallContext call) {
+        return TopicAccess.bits(OPERATIONS, call, "");
+    }
+
+    DescribeClusterResponse describe(KafkaRequest<DescribeClusterRequest> request) throws ServiceException {
+        admit(request.call(), ServiceOperation.STATUS);
+        if (request.body().data().endpointType() != EndpointType.BROKER.id()) {
+            throw new MismatchedEndpointTypeException(
+                    "Walnut has no separate controllers; connect with bootstrap.servers");
+        }
+        Brokers.View view = brokers.view(request.external());
+        var response = new DescribeClusterResponseData()
+                .setClusterId(view.clusterId())
+                .setControllerId(view.leader().map(Node::id).orElse(MetadataResponse.NO_CONTROLLER_ID));
+        for (Node node : view.nodes()) {
+            response.brokers()
+                    .add(new DescribeClusterBroker()
+                            .setBrokerId(node.id())
+                            .setHost(node.host())
+                            .setPort(node.port())
+                            .setRack(node.rack()));
+        }
+        if (request.body().data().includeClusterAuthorizedOperations()) {
+            response.setClusterAuthorizedOperations(authorizedOperations(request.call()));
+        }
+        return new DescribeClusterResponse(response);
+    }
+
+    /** Every member has every partition, so none is ever being reassigned. */
+    ListPartitionReassignmentsResponse listReassignments(KafkaRequest<ListPartitionReassignmentsRequest> request)
+            throws ServiceException {
+        admit(request.call(), ServiceOperation.STATUS);
+        return new ListPartitionReassignmentsResponse(
+                new ListPartitionReassignmentsResponseData().setErrorMessage(null));
+    }
+
+    /** Reports the size of each partition. Partitions that do not exist are left out, as in Kafka. */
+    DescribeLogDirsResponse describeLogDirs(KafkaRequest<DescribeLogDirsRequest> request) throws ServiceException {
+        admit(request.call(), ServiceOperation.INSPECT_CLUSTER);
+        long count = partitions(request.body())
+                .limit(AdminRequests.MAX_DESCRIBED + 1)
+                .count();
+        if (count > AdminRequests.MAX_DESCRIBED) {
+            throw new PolicyViolationException(
+                    "a response can describe at most " + AdminRequests.MAX_DESCRIBED + " partitions");
+        }
+        AdminRequests.reserve(request, count * PARTITION_BYTES);
+        Map<String, DescribeLogDirsTopic> sizes = new TreeMap<>();
+        for (TopicPartition partition : partitions(request.body()).toList()) {
+            logs.sizeBytes(topics.logName(partition.topic(), partition.partition()))
+                    .ifPresent(bytes -> sizes.computeIfAbsent(
+                                    partition.topic(), name -> new DescribeLogDirsTopic().setName(name))
+                            .partitions()
+                            .add(new DescribeLogDirsPartition()
+                                    .setPartitionIndex(partition.partition())
+                                    .setPartitionSize(bytes)));
+        }
+        var directory = new DescribeLogDirsResult()
+                .setLogDir(dataDirectory.toAbsolutePath().toString())
+                .setTopics(List.copyOf(sizes.values()));
+        return new DescribeLogDirsResponse(new DescribeLogDirsResponseData().setResults(List.of(directory)));
+    }
+
+    private Stream<TopicPartition> partitions(DescribeLogDirsRequest request) {
+        return request.isAllTopicPartitions()
+                ? topics.list()
+                        .flatMap(topic -> IntStream.range(0, topic.partitions())
+                                .mapToObj(index -> new TopicPartition(topic.name(), index)))
+                : request.data().topics().stream()
+                        .flatMap(topic ->
+                                topic.partitions().stream().map(index -> new TopicPartition(topic.topic(), index)));
+    }
+
+    private void admit(CallContext call, ServiceOperation operation) throws ServiceException {
+        AdminRequests.authorizeOnCluster(call, operation);
+        AdminRequests.admit(logs, call);
+    }
+}

@@ -1,0 +1,124 @@
+package io.walnut.node.kafka.admin;
+
+import io.walnut.node.kafka.wire.CloseConnectionException;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.message.DescribeConfigsRequestData;
+import org.apache.kafka.common.message.DescribeConfigsRequestData.DescribeConfigsResource;
+import org.apache.kafka.common.message.DescribeConfigsResponseData;
+import org.apache.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
+import org.apache.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResult;
+import org.apache.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsSynonym;
+import org.apache.kafka.common.requests.ApiError;
+import org.apache.kafka.common.requests.DescribeConfigsRequest;
+import org.apache.kafka.common.requests.DescribeConfigsResponse;
+import org.apache.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
+
+/** Reports the settings of topics, brokers and groups, at any node. Thread-safe. */
+final class DescribeConfigsApi {
+    /** The objects and the encoding of all settings of one resource. */
+    private static final int RESOURCE_BYTES = 8 << 10;
+
+    private final LogCatalog logs;
+    private final TopicAccess access;
+    private final DynamicConfigs dynamic;
+    private final ConfigSchemas schemas;
+
+    /** Settings that replace the defaults. */
+    private record Overrides(ConfigSource source, Map<String, String> values) {}
+
+    DescribeConfigsApi(LogCatalog logs, TopicAccess access, DynamicConfigs dynamic, ConfigSchemas schemas) {
+        this.logs = logs;
+        this.access = access;
+        this.dynamic = dynamic;
+        this.schemas = schemas;
+    }
+
+    DescribeConfigsResponse handle(KafkaRequest<DescribeConfigsRequest> request) throws ServiceException {
+        CallContext call = request.call();
+        DescribeConfigsRequestData asked = request.body().data();
+        AdminRequests.checkCount(asked.resources());
+        AdminRequests.admit(logs, call);
+        try {
+            AdminRequests.barrier(logs, call);
+        } catch (ServiceException e) { // after a disconnect clients try another node, but not after an error code
+            throw new CloseConnectionException(String.valueOf(e.getMessage()));
+        }
+        AdminRequests.reserve(request, (long) asked.resources().size() * RESOURCE_BYTES);
+        var response = new DescribeConfigsResponseData();
+        for (DescribeConfigsResource resource : asked.resources()) {
+            var result = new DescribeConfigsResult()
+                    .setResourceType(resource.resourceType())
+                    .setResourceName(resource.resourceName());
+            ApiError error =
+                    AdminRequests.attempt(() -> result.setConfigs(describe(call, resource, asked.includeSynonyms())));
+            response.results().add(result.setErrorCode(error.error().code()).setErrorMessage(error.message()));
+        }
+        return new DescribeConfigsResponse(response);
+    }
+
+    private List<DescribeConfigsResourceResult> describe(
+            CallContext call, DescribeConfigsResource asked, boolean withSynonyms) throws ServiceException {
+        var resource = new ConfigResource(ConfigResource.Type.forId(asked.resourceType()), asked.resourceName());
+        ConfigSchema schema = schemas.forType(resource.type());
+        List<Overrides> overrides = overrides(call, resource);
+        List<String> wanted = asked.configurationKeys();
+        return schema.keys().stream()
+                .filter(key -> wanted == null || wanted.isEmpty() || wanted.contains(key.name()))
+                .filter(key -> !resource.equals(DynamicConfigs.ALL_BROKERS)
+                        || overrides.getFirst().values.containsKey(key.name()))
+                .map(key -> entry(key, overrides, withSynonyms))
+                .toList();
+    }
+
+    /** Returns the overrides in the order of their precedence. */
+    private List<Overrides> overrides(CallContext call, ConfigResource resource) throws ServiceException {
+        if (resource.type() == ConfigResource.Type.TOPIC) {
+            return List.of(new Overrides(
+                    ConfigSource.TOPIC_CONFIG, TopicConfigs.of(logs, access.require(call, resource.name()))));
+        }
+        AdminRequests.authorizeOnCluster(call, ServiceOperation.STATUS);
+        if (resource.type() == ConfigResource.Type.GROUP) {
+            return List.of(new Overrides(ConfigSource.GROUP_CONFIG, dynamic.get(resource)));
+        }
+        var shared = new Overrides(ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, dynamic.get(DynamicConfigs.ALL_BROKERS));
+        return resource.isDefault()
+                ? List.of(shared)
+                : List.of(new Overrides(ConfigSource.DYNAMIC_BROKER_CONFIG, dynamic.get(resource)), shared);
+    }
+
+    private static DescribeConfigsResourceResult entry(
+            ConfigSchema.Definition key, List<Overrides> overrides, boolean withSynonyms) {
+        List<DescribeConfigsSynonym> values = new ArrayList<>(1);
+        for (Overrides each : overrides) {
+            if (each.values.containsKey(key.name())) {
+                values.add(new DescribeConfigsSynonym()
+                        .setName(key.name())
+                        .setValue(each.values.get(key.name()))
+                        .setSource(each.source.id()));
+            }
+        }
+        ConfigSource fallback = key.readOnly() ? ConfigSource.STATIC_BROKER_CONFIG : ConfigSource.DEFAULT_CONFIG;
+        values.add(new DescribeConfigsSynonym()
+                .setName(key.name())
+                .setValue(key.defaultValue())
+                .setSource(fallback.id()));
+        return new DescribeConfigsResourceResult()
+                .setName(key.name())
+                .setValue(values.getFirst().value())
+                .setConfigSource(values.getFirst().source())
+                .setReadOnly(key.readOnly())
+                .setConfigType(
+                        DescribeConfigsResponse.ConfigType.valueOf(key.type().name())
+                                .id())
+                .setSynonyms(withSynonyms ? values : List.of())
+                .setDocumentation(null);
+    }
+}

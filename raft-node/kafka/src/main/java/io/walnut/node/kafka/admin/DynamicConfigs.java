@@ -1,0 +1,88 @@
+package io.walnut.node.kafka.admin;
+
+import io.walnut.node.kafka.topic.StoredConfigs;
+import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.LogCatalog;
+import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogSeries;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.InvalidRequestException;
+import org.apache.kafka.server.config.ServerTopicConfigSynonyms;
+
+/**
+ * The settings of brokers and groups that clients have changed. Each such resource has an empty log below {@code _kafka/configs/}, whose
+ * attributes hold them. Thread-safe.
+ */
+public final class DynamicConfigs {
+    /** Kafka's name for the defaults of all brokers. */
+    static final ConfigResource ALL_BROKERS = new ConfigResource(ConfigResource.Type.BROKER, "");
+
+    private final LogCatalog logs;
+
+    public DynamicConfigs(LogCatalog logs) {
+        this.logs = logs;
+    }
+
+    /** Returns the changed settings of a consumer group, as this node has applied them. Does not block. */
+    public Map<String, String> ofGroup(String groupId) {
+        return get(new ConfigResource(ConfigResource.Type.GROUP, groupId));
+    }
+
+    /** Returns the settings that a new topic inherits from the defaults of all brokers, as a new map. */
+    Map<String, String> topicDefaults() {
+        return asTopicConfigs(get(ALL_BROKERS));
+    }
+
+    static Map<String, String> asTopicConfigs(Map<String, String> brokerConfigs) {
+        Map<String, String> configs = new TreeMap<>();
+        ServerTopicConfigSynonyms.TOPIC_CONFIG_SYNONYMS.forEach((name, brokerName) -> {
+            if (brokerConfigs.containsKey(brokerName)) {
+                configs.put(name, brokerConfigs.get(brokerName));
+            }
+        });
+        return configs;
+    }
+
+    Map<String, String> get(ConfigResource resource) {
+        return StoredConfigs.decode(
+                log(resource).map(log -> logs.attributes(log.id())).orElse(""));
+    }
+
+    /** Replaces the settings of a resource. Only one thread at a time may do that. */
+    void put(CallContext call, ConfigResource resource, String attributes) throws ServiceException {
+        var series = new LogSeries(seriesName(resource), Command.ANY_LOG, 1);
+        if (log(resource).isEmpty()) {
+            if (!attributes.isEmpty()) {
+                LogInfo _ = logs.create(call, series.name(), 1, Map.of(), attributes);
+            }
+        } else if (attributes.isEmpty()) {
+            logs.delete(call, series);
+        } else {
+            logs.configure(call, series, Map.of(), attributes);
+        }
+    }
+
+    private Optional<LogInfo> log(ConfigResource resource) {
+        return logs.find(Topics.partitionLog(seriesName(resource), 0));
+    }
+
+    private static String seriesName(ConfigResource resource) {
+        String name = resource.name();
+        if (resource.type() == ConfigResource.Type.GROUP) { // its name may have any characters
+            return "_kafka/configs/group-" + UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8));
+        }
+        if (!name.matches("[0-9]{0,10}")) {
+            throw new InvalidRequestException(
+                    "expected the id of a broker, or an empty name for the defaults of all brokers");
+        }
+        return name.isEmpty() ? "_kafka/configs/brokers" : "_kafka/configs/broker-" + Long.parseLong(name);
+    }
+}

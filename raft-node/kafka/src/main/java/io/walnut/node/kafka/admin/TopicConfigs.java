@@ -1,0 +1,134 @@
+package io.walnut.node.kafka.admin;
+
+import static org.apache.kafka.common.config.TopicConfig.CLEANUP_POLICY_COMPACT;
+import static org.apache.kafka.common.config.TopicConfig.CLEANUP_POLICY_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.CLEANUP_POLICY_DELETE;
+import static org.apache.kafka.common.config.TopicConfig.COMPRESSION_TYPE_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.DELETE_RETENTION_MS_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.MIN_COMPACTION_LAG_MS_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.RETENTION_BYTES_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.RETENTION_MS_CONFIG;
+
+import io.walnut.node.kafka.topic.StoredConfigs;
+import io.walnut.node.kafka.topic.Topic;
+import io.walnut.node.service.LogCatalog;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.common.errors.InvalidConfigurationException;
+import org.apache.kafka.storage.internals.log.LogConfig;
+
+/**
+ * Translates between Kafka's settings of a topic and the settings of its logs. The attributes of the first log hold the settings as a
+ * Kafka client has set them, because the translation loses some. If the log was since altered through another protocol, its own settings
+ * count.
+ */
+final class TopicConfigs {
+    // The values of Setting.COMPRESSION.
+    private static final long LZ4 = 1;
+    private static final long ZSTD = 2;
+
+    private static final Map<Setting, String> NAMES = Map.of(
+            Setting.COMPACT_BY_KEY, CLEANUP_POLICY_CONFIG,
+            Setting.MAX_AGE_MS, RETENTION_MS_CONFIG,
+            Setting.MAX_BYTES, RETENTION_BYTES_CONFIG,
+            Setting.KEEP_DELETES_MS, DELETE_RETENTION_MS_CONFIG,
+            Setting.MIN_COMPACTION_LAG_MS, MIN_COMPACTION_LAG_MS_CONFIG,
+            Setting.COMPRESSION, COMPRESSION_TYPE_CONFIG);
+
+    private TopicConfigs() {}
+
+    /** Checks that the settings of a topic fit together, and returns the attributes for its first log. */
+    static String toAttributes(Map<String, String> configs) {
+        try {
+            LogConfig.validate(configs);
+        } catch (ConfigException e) {
+            throw new InvalidConfigurationException(e.getMessage(), e);
+        }
+        return StoredConfigs.encode(configs);
+    }
+
+    static boolean onlyCompacts(Map<String, String> configs) {
+        return cleanupPolicy(configs).equals(List.of(CLEANUP_POLICY_COMPACT));
+    }
+
+    /** Returns the settings of a log that follow from valid settings of a topic. */
+    static Map<Setting, Long> toLogSettings(Map<String, String> configs) {
+        List<String> policy = cleanupPolicy(configs);
+        boolean deletes = policy.contains(CLEANUP_POLICY_DELETE);
+        long codec = switch (configs.getOrDefault(COMPRESSION_TYPE_CONFIG, "")) {
+            case "lz4", "snappy" -> LZ4;
+            case "zstd", "gzip" -> ZSTD;
+            default -> 0;
+        };
+        return Map.of(
+                Setting.COMPACT_BY_KEY,
+                policy.contains(CLEANUP_POLICY_COMPACT) ? 1L : 0L,
+                Setting.MAX_AGE_MS,
+                deletes ? limit(configs, RETENTION_MS_CONFIG) : 0,
+                Setting.MAX_BYTES,
+                deletes ? limit(configs, RETENTION_BYTES_CONFIG) : 0,
+                Setting.KEEP_DELETES_MS,
+                limit(configs, DELETE_RETENTION_MS_CONFIG),
+                Setting.MIN_COMPACTION_LAG_MS,
+                Long.parseLong(configs.getOrDefault(MIN_COMPACTION_LAG_MS_CONFIG, "0")),
+                Setting.COMPRESSION,
+                codec);
+    }
+
+    /**
+     * Returns the changes for each log of a topic. Leaves out what the client has neither named nor changed, because a partition may have
+     * been given a longer retention through another protocol.
+     */
+    static Map<Setting, Long> changes(Map<String, String> before, Map<String, String> after, Set<String> named) {
+        Map<Setting, Long> old = toLogSettings(before);
+        Map<Setting, Long> changes = new EnumMap<>(toLogSettings(after));
+        changes.entrySet()
+                .removeIf(change -> change.getValue().equals(old.get(change.getKey()))
+                        && !named.contains(NAMES.get(change.getKey())));
+        return changes;
+    }
+
+    /** Returns the settings of a topic that are not defaults. */
+    static Map<String, String> of(LogCatalog logs, Topic topic) {
+        Map<Setting, Long> actual = logs.storageSettings(topic.firstLogId());
+        Map<String, String> configs = StoredConfigs.decode(logs.attributes(topic.firstLogId()));
+        List<String> policy = cleanupPolicy(configs);
+        boolean compacts = actual.getOrDefault(Setting.COMPACT_BY_KEY, 0L) != 0;
+        boolean limited =
+                actual.getOrDefault(Setting.MAX_AGE_MS, 0L) > 0 || actual.getOrDefault(Setting.MAX_BYTES, 0L) > 0;
+        if (compacts != policy.contains(CLEANUP_POLICY_COMPACT)
+                || (limited && !policy.contains(CLEANUP_POLICY_DELETE))) {
+            configs.put(CLEANUP_POLICY_CONFIG, !compacts ? "delete" : limited ? "compact,delete" : "compact");
+        }
+        toLogSettings(configs).forEach((setting, expected) -> {
+            long value = actual.getOrDefault(setting, 0L);
+            if (value == expected) {
+                return;
+            }
+            String name = Objects.requireNonNull(NAMES.get(setting));
+            if (value == 0) {
+                configs.remove(name);
+            } else if (setting == Setting.COMPRESSION) {
+                configs.put(name, value == LZ4 ? "lz4" : "zstd");
+            } else {
+                configs.put(name, Long.toString(value));
+            }
+        });
+        return configs;
+    }
+
+    private static List<String> cleanupPolicy(Map<String, String> configs) {
+        return ConfigSchema.items(configs.getOrDefault(CLEANUP_POLICY_CONFIG, CLEANUP_POLICY_DELETE));
+    }
+
+    /** Kafka writes "no limit" as -1 and a log as 0, so Kafka's 0 becomes the smallest limit. */
+    private static long limit(Map<String, String> configs, String name) {
+        long value = Long.parseLong(configs.getOrDefault(name, "-1"));
+        return value < 0 ? 0 : Math.max(1, value);
+    }
+}
