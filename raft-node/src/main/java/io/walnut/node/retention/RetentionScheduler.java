@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Proposes, on the leader, what the settings of the logs require: trims, seals of idle logs, and compactions by key. It also
- * proposes to forget idle producers. Every member applies the same commands at the same place of the Raft log. Thread-safe.
+ * proposes to forget idle producers, and to abort transactions that have timed out.
+ * Every member applies the same commands at the same place of the Raft log. Thread-safe.
  *
  * <p>A log that has not doubled in size is compacted after its waiting time only if it has grown or a record has expired. A log of up
  * to 10,000 records is also compacted as soon as a record that survived the last compaction expires. The pause after a compaction lasts
@@ -36,6 +37,8 @@ import org.slf4j.LoggerFactory;
 public final class RetentionScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RetentionScheduler.class);
     private static final Duration EVERY = Duration.ofSeconds(5);
+    private static final Duration TRANSACTIONS_EVERY = Duration.ofSeconds(1);
+    private static final Duration TRANSACTIONAL_ID_IDLE_TIME = Duration.ofDays(7);
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** Compactions that nobody has asked for rest this many times as long as they have worked. */
@@ -85,6 +88,8 @@ public final class RetentionScheduler implements AutoCloseable {
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
+        new PeriodicTask("abort the transactions that have timed out", () -> asLeader(this::expireTransactions))
+                .schedule(retention, TRANSACTIONS_EVERY, TRANSACTIONS_EVERY);
     }
 
     private static ScheduledExecutorService thread(String name) {
@@ -112,6 +117,14 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private void expire() {
         pages.index().expiry(tick(), logsPerCommand).forEach(this::apply);
+    }
+
+    private void expireTransactions() {
+        if (pages.index().heapUsage().transactions().count() > 0) {
+            pages.index()
+                    .transactionExpiry(tick(), TRANSACTIONAL_ID_IDLE_TIME.toMillis(), logsPerCommand)
+                    .forEach(this::apply);
+        }
     }
 
     /** Returns the current time, after passing it to the state if that needs it. */

@@ -8,7 +8,9 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
+import io.walnut.wal.logs.TransactionInfo;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -70,6 +72,18 @@ public interface LogReplica {
 
     /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
     long recordsFrom(LogInfo log, long offset);
+
+    /** Returns the {@linkplain LogIndex#stableOffset stable offset} of a log, but at most the end that {@code log} shows. */
+    long stableOffset(LogInfo log);
+
+    /** See {@link LogIndex#openTransactions}. */
+    List<OpenTransaction> openTransactions(long logId);
+
+    /** Returns a transactional id, if this node knows it. */
+    Optional<TransactionInfo> transaction(String id);
+
+    /** Returns all transactional ids, sorted. */
+    List<TransactionInfo> transactions();
 
     /** Returns the version of the state, which says which commands every node knows. */
     int stateVersion();

@@ -19,6 +19,7 @@ public final class NodeService implements AutoCloseable {
     private final LogCatalog catalog;
     private final CursorOperations cursors;
     private final ProducerOperations producers;
+    private final TransactionOperations transactions;
     private final TailWaiters tails;
     private final Supplier<NodeStatus> status;
 
@@ -46,6 +47,8 @@ public final class NodeService implements AutoCloseable {
         this.catalog = new LogCatalog(replica, leader, wait, quotas);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
+        this.transactions = new TransactionOperations(
+                replica, leader, lookup, wait, calls, config.limits().entryBytes());
     }
 
     public AppendOperations appends() {
@@ -70,6 +73,10 @@ public final class NodeService implements AutoCloseable {
 
     public ProducerOperations producers() {
         return producers;
+    }
+
+    public TransactionOperations transactions() {
+        return transactions;
     }
 
     /** Returns the status of this node. It names a log only if the caller may describe it. Does not count towards quotas. */

@@ -41,7 +41,7 @@ final class ReadSession implements AutoCloseable {
     }
 
     void read(LogInfo atStart, long maxRecords, long maxBytes) throws ServiceException {
-        LogInfo log = atStart;
+        LogInfo log = stablePart(atStart);
         long recordsLeft = maxRecords;
         long bytesLeft = maxBytes;
         long next = spec.fromOffset();
@@ -149,6 +149,7 @@ final class ReadSession implements AutoCloseable {
 
     private boolean hasMore(LogInfo log, long offset) {
         return replica.find(log.name())
+                .map(this::stablePart)
                 .map(now -> now.id() != log.id() || now.endOffset() > offset || now.sealed())
                 .orElse(true);
     }
@@ -156,7 +157,16 @@ final class ReadSession implements AutoCloseable {
     private LogInfo current(LogInfo log) throws ServiceException {
         return replica.find(log.name())
                 .filter(now -> now.id() == log.id())
+                .map(this::stablePart)
                 .orElseThrow(() -> ServiceException.deleted(log.name()));
+    }
+
+    /** For a reader, a log ends at its stable offset, and is not sealed while a transaction may still add to that part. */
+    private LogInfo stablePart(LogInfo log) {
+        long end = Math.max(replica.stableOffset(log), spec.fromOffset());
+        return end >= log.endOffset()
+                ? log
+                : new LogInfo(log.id(), log.name(), log.startOffset(), end, false, log.createdMs(), log.lastAppendMs());
     }
 
     /** Waits until the client is ready, and sends one page. Returns false if the client has cancelled the call. */

@@ -18,8 +18,10 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -337,6 +339,26 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     @Override
     public CompletableFuture<Result> apply(Command command) {
         throw new IllegalArgumentException("not here: " + command);
+    }
+
+    @Override
+    public long stableOffset(LogInfo log) {
+        return log.endOffset();
+    }
+
+    @Override
+    public List<OpenTransaction> openTransactions(long logId) {
+        return List.of();
+    }
+
+    @Override
+    public Optional<TransactionInfo> transaction(String id) {
+        return Optional.empty();
+    }
+
+    @Override
+    public List<TransactionInfo> transactions() {
+        return List.of();
     }
 
     @Override

@@ -30,9 +30,16 @@ final class BatchCommands {
     private final LogsById byId;
     private final NeededLsns needed;
     private final CursorCommands cursors;
+    private final TransactionTable transactions;
     private final AtomicLong batchesInHeap;
 
-    BatchCommands(LogsById byId, NeededLsns needed, CursorCommands cursors, AtomicLong batchesInHeap) {
+    BatchCommands(
+            LogsById byId,
+            NeededLsns needed,
+            CursorCommands cursors,
+            TransactionTable transactions,
+            AtomicLong batchesInHeap) {
+        this.transactions = transactions;
         this.batchesInHeap = batchesInHeap;
         this.byId = byId;
         this.needed = needed;
@@ -78,6 +85,11 @@ final class BatchCommands {
                 outcomes.add(noLog(item));
                 continue;
             }
+            NotAppended stale = transactions.refuse(item);
+            if (stale != null) {
+                outcomes.add(stale);
+                continue;
+            }
             if (item.producerId() != 0 && log.unpack()) {
                 unpacked.add(log.id);
             }
@@ -116,7 +128,8 @@ final class BatchCommands {
                         Reason.MALFORMED, "all-or-none append: log id " + item.logId() + " occurs twice");
             }
             LogState log = byId.get(item.logId());
-            AppendOutcome known = log == null ? noLog(item) : log.check(item);
+            NotAppended stale = transactions.refuse(item);
+            AppendOutcome known = log == null ? noLog(item) : stale != null ? stale : log.check(item);
             refused |= known instanceof NotAppended;
             outcomes.add(known != null || log == null ? known : log.abandoned());
         }
@@ -175,7 +188,7 @@ final class BatchCommands {
         Result done = new Result.Appends(List.of());
         for (long logId : logIds) {
             Result _ = withProducers(logId, (log, producers) -> {
-                producers.forgetIdle(beforeMs, nowMs, log.endOffset());
+                producers.forgetIdle(beforeMs, nowMs, log.endOffset(), id -> log.openTransaction(id) != null);
                 return done;
             });
         }

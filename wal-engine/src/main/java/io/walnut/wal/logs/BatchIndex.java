@@ -116,6 +116,12 @@ class BatchIndex {
         lastTimestampMs = batch.timestampMs();
     }
 
+    /** Uses up the next offset without a batch. */
+    final void skipOffset() {
+        closeChunk(); // the next batch cannot be stored as a difference to the end of the log
+        endOffset++;
+    }
+
     /** Grows the newest chunk: by as little as possible while it is small, because in most logs it stays small. */
     private void makeRoom(int needed) {
         if (needed > newest.length) {

@@ -57,16 +57,7 @@ public final class BatchReader {
     private static AppendItem copy(AppendItem item) {
         ByteBuffer copy = ByteBuffer.allocate(item.bytes().remaining());
         copy.put(item.bytes().duplicate()).flip();
-        return new AppendItem(
-                item.logId(),
-                item.producerId(),
-                item.producerEpoch(),
-                item.sequence(),
-                item.count(),
-                item.crc32c(),
-                copy.asReadOnlyBuffer(),
-                item.expectedOffset(),
-                item.writerEpoch());
+        return item.with(copy.asReadOnlyBuffer(), item.transactional(), item.recordTimes());
     }
 
     private List<AppendItem> items(long lsn) throws IOException {

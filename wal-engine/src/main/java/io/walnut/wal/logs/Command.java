@@ -86,6 +86,7 @@ public sealed interface Command {
      * @param expectedOffset offset that the first record must get, or {@link #ANY_OFFSET}
      * @param writerEpoch epoch of the writer, or {@link #NO_EPOCH}. A higher epoch than that of the log fences all earlier
      *     writers
+     * @param transactional whether the batch belongs to the open transaction of its producer
      */
     record AppendItem(
             long logId,
@@ -96,7 +97,34 @@ public sealed interface Command {
             int crc32c,
             ByteBuffer bytes,
             long expectedOffset,
-            long writerEpoch) {
+            long writerEpoch,
+            boolean transactional,
+            RecordTimes recordTimes) {
+        /** Creates an item that is not transactional, and whose record times are unknown. */
+        public AppendItem(
+                long logId,
+                long producerId,
+                int producerEpoch,
+                long sequence,
+                int count,
+                int crc32c,
+                ByteBuffer bytes,
+                long expectedOffset,
+                long writerEpoch) {
+            this(
+                    logId,
+                    producerId,
+                    producerEpoch,
+                    sequence,
+                    count,
+                    crc32c,
+                    bytes,
+                    expectedOffset,
+                    writerEpoch,
+                    false,
+                    RecordTimes.UNKNOWN);
+        }
+
         /** Creates an item without conditions. */
         public AppendItem(
                 long logId,
@@ -120,6 +148,40 @@ public sealed interface Command {
         /** Returns the offset that was passed to {@link #producerBeganAt}, or {@link Long#MAX_VALUE}. */
         long beganAt() {
             return expectedOffset < ANY_OFFSET ? ANY_OFFSET - 1 - expectedOffset : Long.MAX_VALUE;
+        }
+
+        /** Returns this item as a part of the open transaction of its producer. */
+        public AppendItem inTransaction() {
+            return with(bytes, true, recordTimes);
+        }
+
+        public AppendItem withRecordTimes(RecordTimes times) {
+            return with(bytes, transactional, times);
+        }
+
+        AppendItem with(ByteBuffer batch, boolean inTransaction, RecordTimes times) {
+            return new AppendItem(
+                    logId,
+                    producerId,
+                    producerEpoch,
+                    sequence,
+                    count,
+                    crc32c,
+                    batch,
+                    expectedOffset,
+                    writerEpoch,
+                    inTransaction,
+                    times);
+        }
+
+        /** Returns whether one of the items needs the encoding with flags, and therefore version 3 of the state. */
+        static boolean needFlags(List<AppendItem> items) {
+            for (AppendItem item : items) {
+                if (item.transactional || item.recordTimes.flags() != 0) {
+                    return true;
+                }
+            }
+            return false;
         }
 
         boolean hasConditions() {
@@ -275,6 +337,41 @@ public sealed interface Command {
     /** Deletes all logs of a series. */
     record DeleteSeries(LogSeries series) implements Command {}
 
+    /**
+     * Begins the next epoch of a transactional id, and aborts its open transaction. The result is {@link Result.Initialized}. Unlike a
+     * {@link Transaction}, the transactions of such an id span several commands.
+     *
+     * @param timeoutMs how long each transaction may stay open; at least 1
+     * @param newProducerId a random positive number, for an id that is new or has used up its epochs
+     * @param expected the producer that must be the current one, or null to fence whichever it is
+     */
+    record InitTransactions(
+            long timestampMs,
+            String id,
+            int timeoutMs,
+            long newProducerId,
+            @Nullable ProducerEpoch expected) implements Command {}
+
+    /** Lets a transaction append to these logs, and opens it if necessary. */
+    record JoinTransaction(long timestampMs, String id, ProducerEpoch producer, List<Long> logIds) implements Command {
+        public JoinTransaction {
+            logIds = List.copyOf(logIds);
+        }
+    }
+
+    /** Commits or aborts a transaction in all its logs. Repeating the last outcome is not an error. */
+    record EndTransaction(long timestampMs, String id, ProducerEpoch producer, boolean commit) implements Command {}
+
+    /**
+     * Aborts the transactions of these producers that have timed out, and forgets their ids that have been idle for {@code idleMs}. Which
+     * they are is decided when the command is applied.
+     */
+    record ExpireTransactions(long timestampMs, long idleMs, List<Long> producerIds) implements Command {
+        public ExpireTransactions {
+            producerIds = List.copyOf(producerIds);
+        }
+    }
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -284,14 +381,20 @@ public sealed interface Command {
     /** What each item of a command takes in addition if one of them has conditions. */
     int CONDITION_BYTES = 8 + 8;
 
+    /** The most that an item takes in addition for its flags and record times. */
+    int FLAGS_BYTES = 1 + 8;
+
     /** Returns the version that the state must have for this command. */
     default int stateVersion() {
         return switch (this) {
             case Configure configure when configure.changes().containsKey(Setting.MIN_COMPACTION_LAG_MS) -> 3;
+            case Append append when AppendItem.needFlags(append.items()) -> 3;
+            case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
             case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
+            case InitTransactions _, JoinTransaction _, EndTransaction _, ExpireTransactions _ -> 3;
         };
     }
 

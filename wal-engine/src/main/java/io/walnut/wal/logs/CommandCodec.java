@@ -58,6 +58,12 @@ import java.util.TreeMap;
  *  grow series    | 1 | 23 | timestamp i64 | series | new count i32 |
  *  change series  | 1 | 24 | series | changes | has attributes u8 | attributes, if so |
  *  delete series  | 1 | 25 | series |
+ *  append         | 1 | 26 | timestamp i64 | all or none u8 | items u32 | flagged item ... |
+ *  transaction    | 1 | 27 | timestamp i64 | items u32 | flagged item ... | moves u32 | move ... |
+ *  init           | 1 | 28 | timestamp i64 | id | timeout ms i32 | new producer id i64 | has expected u8 | producer, if so |
+ *  join           | 1 | 29 | timestamp i64 | id | producer | logs u32 | log id u64 ... |
+ *  end            | 1 | 30 | timestamp i64 | id | producer | commit u8 |
+ *  expire ids     | 1 | 31 | timestamp i64 | idle ms i64 | producers u32 | producer id u64 ... |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -65,6 +71,8 @@ import java.util.TreeMap;
  *  condition  expected offset i64 | writer epoch i64
  *  move       log id u64 | expected offset i64 | offset i64 | lease epoch i64 | cursor name
  *  settings   age ms i64 | records i64 | bytes i64 | idle ms i64
+ *  flagged    flags u8: 1 append time, 2 own times, 4 transactional, 8 condition | highest time i64, if 2 | condition, if 8
+ *  producer   producer id u64 | epoch i32
  *  series     first log id u64 | count i32 | name
  *  changes    count u8 | (setting u8 | value i64) ...
  *  name       length u16 | UTF-8
@@ -73,6 +81,17 @@ import java.util.TreeMap;
 final class CommandCodec {
     private static final int SETTINGS_BYTES = 4 * 8;
     static final int MOVE_BYTES = 4 * 8 + 2;
+
+    // The flags of an item, above those of its record times.
+    static final int TRANSACTIONAL = 4;
+    static final int CONDITIONAL = 8;
+
+    /** What precedes each item of a command. */
+    enum ItemPrefix {
+        NONE,
+        CONDITION,
+        FLAGS
+    }
 
     private CommandCodec() {}
 
@@ -139,6 +158,36 @@ final class CommandCodec {
             }
             case Command.DeleteSeries(LogSeries series) ->
                 new FieldWriter(25).series(series).finish();
+            case Command.InitTransactions init -> {
+                ProducerEpoch expected = init.expected();
+                FieldWriter fields = new FieldWriter(28)
+                        .i64(init.timestampMs())
+                        .text(init.id())
+                        .i32(init.timeoutMs())
+                        .i64(init.newProducerId())
+                        .flag(expected != null);
+                yield (expected == null ? fields : fields.producer(expected)).finish();
+            }
+            case Command.JoinTransaction join ->
+                new FieldWriter(29)
+                        .i64(join.timestampMs())
+                        .text(join.id())
+                        .producer(join.producer())
+                        .ids(join.logIds())
+                        .finish();
+            case Command.EndTransaction end ->
+                new FieldWriter(30)
+                        .i64(end.timestampMs())
+                        .text(end.id())
+                        .producer(end.producer())
+                        .flag(end.commit())
+                        .finish();
+            case Command.ExpireTransactions(long timestampMs, long idleMs, List<Long> producerIds) ->
+                new FieldWriter(31)
+                        .i64(timestampMs)
+                        .i64(idleMs)
+                        .ids(producerIds)
+                        .finish();
             case Append append -> append(append);
             case Configure configure -> configure(configure);
             case Expire(long timestampMs, List<Long> logIds) -> {
@@ -240,37 +289,37 @@ final class CommandCodec {
 
     private static ByteBuffer append(Append append) {
         boolean conditions = append.allOrNone();
-        int bytes = 8 + 1 + 4;
         for (AppendItem item : append.items()) {
             conditions |= item.hasConditions();
-            int itemBytes = Command.CONDITION_BYTES + Command.ITEM_OVERHEAD_BYTES;
-            bytes = Math.addExact(bytes, itemBytes + item.bytes().remaining());
         }
-        if (!conditions) {
-            bytes -= 1 + append.items().size() * Command.CONDITION_BYTES;
-        }
-        ByteBuffer target = allocate(conditions ? 7 : 5, bytes).putLong(append.timestampMs());
-        if (conditions) {
+        ItemPrefix prefix = AppendItem.needFlags(append.items())
+                ? ItemPrefix.FLAGS
+                : conditions ? ItemPrefix.CONDITION : ItemPrefix.NONE;
+        int kind = switch (prefix) {
+            case NONE -> 5;
+            case CONDITION -> 7;
+            case FLAGS -> 26;
+        };
+        int bytes = Math.addExact(8 + (prefix == ItemPrefix.NONE ? 0 : 1) + 4, size(append.items(), prefix));
+        ByteBuffer target = allocate(kind, bytes).putLong(append.timestampMs());
+        if (prefix != ItemPrefix.NONE) {
             target.put((byte) (append.allOrNone() ? 1 : 0));
         }
         target.putInt(append.items().size());
-        put(target, append.items(), conditions);
+        put(target, append.items(), prefix);
         return target.flip();
     }
 
     private static ByteBuffer transaction(Transaction transaction) {
-        int bytes = 8 + 4 + 4;
-        for (AppendItem item : transaction.items()) {
-            int itemBytes = Command.CONDITION_BYTES + Command.ITEM_OVERHEAD_BYTES;
-            bytes = Math.addExact(bytes, itemBytes + item.bytes().remaining());
-        }
+        ItemPrefix prefix = AppendItem.needFlags(transaction.items()) ? ItemPrefix.FLAGS : ItemPrefix.CONDITION;
+        int bytes = Math.addExact(8 + 4 + 4, size(transaction.items(), prefix));
         for (CursorMove move : transaction.moves()) {
             bytes += MOVE_BYTES + Bytes.text(move.cursor()).length;
         }
-        ByteBuffer target = allocate(12, bytes)
+        ByteBuffer target = allocate(prefix == ItemPrefix.FLAGS ? 27 : 12, bytes)
                 .putLong(transaction.timestampMs())
                 .putInt(transaction.items().size());
-        put(target, transaction.items(), true);
+        put(target, transaction.items(), prefix);
         target.putInt(transaction.moves().size());
         for (CursorMove move : transaction.moves()) {
             target.putLong(move.logId())
@@ -282,9 +331,32 @@ final class CommandCodec {
         return target.flip();
     }
 
-    private static void put(ByteBuffer target, List<AppendItem> items, boolean conditions) {
+    private static int size(List<AppendItem> items, ItemPrefix prefix) {
+        long bytes = 0;
         for (AppendItem item : items) {
-            if (conditions) {
+            bytes += (long) Command.ITEM_OVERHEAD_BYTES + item.bytes().remaining();
+            if (prefix == ItemPrefix.FLAGS) {
+                bytes += item.recordTimes().storesHighest() ? Command.FLAGS_BYTES : 1;
+            }
+            if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
+                bytes += Command.CONDITION_BYTES;
+            }
+        }
+        return Math.toIntExact(bytes);
+    }
+
+    private static void put(ByteBuffer target, List<AppendItem> items, ItemPrefix prefix) {
+        for (AppendItem item : items) {
+            if (prefix == ItemPrefix.FLAGS) {
+                RecordTimes times = item.recordTimes();
+                target.put((byte) (times.flags()
+                        | (item.transactional() ? TRANSACTIONAL : 0)
+                        | (item.hasConditions() ? CONDITIONAL : 0)));
+                if (times.storesHighest()) {
+                    target.putLong(times.highestMs());
+                }
+            }
+            if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
                 target.putLong(item.expectedOffset()).putLong(item.writerEpoch());
             }
             target.putLong(item.logId())
@@ -347,6 +419,16 @@ final class CommandCodec {
         FieldWriter text(String value) {
             byte[] text = Bytes.text(value);
             Bytes.putString(room(2 + text.length), text);
+            return this;
+        }
+
+        FieldWriter producer(ProducerEpoch producer) {
+            return i64(producer.producerId()).i32(producer.epoch());
+        }
+
+        FieldWriter ids(List<Long> ids) {
+            room(4 + 8 * ids.size()).putInt(ids.size());
+            ids.forEach(target::putLong);
             return this;
         }
 

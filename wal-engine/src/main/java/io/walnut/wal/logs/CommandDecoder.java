@@ -19,6 +19,7 @@ import io.walnut.wal.logs.Command.Seal;
 import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
 import io.walnut.wal.logs.Command.Upgrade;
+import io.walnut.wal.logs.CommandCodec.ItemPrefix;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -52,14 +53,14 @@ final class CommandDecoder {
                 yield new Trim(bytes.string(), first, beforeOffset);
             }
             case 4 -> new Delete(bytes.string(), first);
-            case 5 -> new Append(first, items(bytes, false, 1), false);
+            case 5 -> new Append(first, items(bytes, ItemPrefix.NONE, 1), false);
             case 6 -> {
                 LogSettings settings = settings(bytes);
                 yield new Create(first, bytes.string(), settings);
             }
             case 7 -> {
                 boolean allOrNone = flag(bytes);
-                yield new Append(first, items(bytes, true, 1), allOrNone);
+                yield new Append(first, items(bytes, ItemPrefix.CONDITION, 1), allOrNone);
             }
             case 8 -> {
                 LogSettings settings = settings(bytes);
@@ -78,7 +79,7 @@ final class CommandDecoder {
                 yield new CommitCursor(name, first, bytes.string(), offset);
             }
             case 11 -> new Upgrade(first);
-            case 12 -> new Transaction(first, items(bytes, true, 0), moves(bytes));
+            case 12 -> new Transaction(first, items(bytes, ItemPrefix.CONDITION, 0), moves(bytes));
             case 13 -> {
                 long logId = bytes.i64();
                 long durationMs = bytes.i64();
@@ -95,7 +96,7 @@ final class CommandDecoder {
                 Map<Setting, Long> changes = changes(bytes);
                 yield new Configure(first, bytes.string(), logId, create, changes);
             }
-            case 16 -> new Expire(first, logIds(bytes));
+            case 16 -> new Expire(first, ids(bytes));
             case 17 ->
                 new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
             case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
@@ -118,7 +119,7 @@ final class CommandDecoder {
                     throw new MalformedException(
                             "forget command: timestamp " + first + ", idle time " + idleMs + " ms, expected 0 or more");
                 }
-                yield new Command.ForgetProducers(first, idleMs, logIds(bytes));
+                yield new Command.ForgetProducers(first, idleMs, ids(bytes));
             }
             case 22 ->
                 new Command.CreateSeries(
@@ -131,8 +132,38 @@ final class CommandDecoder {
                 new Command.ConfigureSeries(
                         series(first, bytes, 0), changes(bytes), flag(bytes) ? attributes(bytes) : null);
             case 25 -> new Command.DeleteSeries(series(first, bytes, 0));
+            case 26 -> {
+                boolean allOrNone = flag(bytes);
+                yield new Append(first, items(bytes, ItemPrefix.FLAGS, 1), allOrNone);
+            }
+            case 27 -> new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), moves(bytes));
+            case 28 ->
+                new Command.InitTransactions(
+                        first,
+                        transactionalId(bytes),
+                        within("the timeout", bytes.i32(), 1, Integer.MAX_VALUE),
+                        positive("the new producer id", bytes.i64()),
+                        flag(bytes) ? producer(bytes) : null);
+            case 29 -> new Command.JoinTransaction(first, transactionalId(bytes), producer(bytes), ids(bytes));
+            case 30 -> new Command.EndTransaction(first, transactionalId(bytes), producer(bytes), flag(bytes));
+            case 31 -> new Command.ExpireTransactions(first, positive("the idle time", bytes.i64()), ids(bytes));
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
+    }
+
+    private static String transactionalId(Bytes bytes) throws MalformedException {
+        return text("the transactional id", bytes, 1, TransactionInfo.MAX_ID_BYTES);
+    }
+
+    private static ProducerEpoch producer(Bytes bytes) {
+        return new ProducerEpoch(bytes.i64(), bytes.i32());
+    }
+
+    private static long positive(String what, long value) throws MalformedException {
+        if (value < 1) {
+            throw new MalformedException("command: " + what + " is " + value + ", expected 1 or more");
+        }
+        return value;
     }
 
     private static LogSeries series(long firstLogId, Bytes bytes, int least) throws MalformedException {
@@ -161,12 +192,12 @@ final class CommandDecoder {
         return value;
     }
 
-    private static List<Long> logIds(Bytes bytes) throws MalformedException {
-        var logIds = new ArrayList<Long>();
+    private static List<Long> ids(Bytes bytes) throws MalformedException {
+        var ids = new ArrayList<Long>();
         for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
-            logIds.add(bytes.i64());
+            ids.add(bytes.i64());
         }
-        return logIds;
+        return ids;
     }
 
     private static long producerId(Bytes bytes) throws MalformedException {
@@ -237,14 +268,21 @@ final class CommandDecoder {
         return moves;
     }
 
-    private static List<AppendItem> items(Bytes bytes, boolean conditions, int least) throws MalformedException {
+    private static List<AppendItem> items(Bytes bytes, ItemPrefix prefix, int least) throws MalformedException {
         int count = bytes.i32();
-        int overhead = Command.ITEM_OVERHEAD_BYTES + (conditions ? Command.CONDITION_BYTES : 0);
+        int overhead = Command.ITEM_OVERHEAD_BYTES + (prefix == ItemPrefix.CONDITION ? Command.CONDITION_BYTES : 0);
         if (count < least || count > bytes.remaining() / overhead) {
             throw new MalformedException("append command: " + count + " items in " + bytes.remaining() + " bytes");
         }
         var items = new ArrayList<AppendItem>(count);
         for (int i = 0; i < count; i++) {
+            int flags = switch (prefix) {
+                case NONE -> 0;
+                case CONDITION -> CommandCodec.CONDITIONAL;
+                case FLAGS -> within("the flags byte of an item", bytes.u8(), 0, 2L * CommandCodec.CONDITIONAL - 1);
+            };
+            RecordTimes times = RecordTimes.of(flags, (flags & RecordTimes.OWN) != 0 ? bytes.i64() : 0);
+            boolean conditions = (flags & CommandCodec.CONDITIONAL) != 0;
             long expectedOffset = conditions ? bytes.i64() : Command.ANY_OFFSET;
             long writerEpoch = conditions ? bytes.i64() : Command.NO_EPOCH;
             var item = new AppendItem(
@@ -256,7 +294,9 @@ final class CommandDecoder {
                     bytes.i32(),
                     bytes.view(),
                     expectedOffset,
-                    writerEpoch);
+                    writerEpoch,
+                    (flags & CommandCodec.TRANSACTIONAL) != 0,
+                    times);
             if (item.count() < 1
                     || item.sequence() < 0
                     || (expectedOffset < Command.ANY_OFFSET && item.producerId() == 0)

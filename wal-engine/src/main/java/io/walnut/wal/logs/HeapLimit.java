@@ -80,6 +80,9 @@ public record HeapLimit(long bytes) {
                 case Command.CreateSeries create -> create(create.name() + "/0");
                 case Command.GrowSeries _ -> add(Kind.LOGS);
                 case Command.ConfigureSeries configure -> configure(configure);
+                case Command.InitTransactions init ->
+                    index.transaction(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
+                case Command.JoinTransaction _ -> grow(Kind.TRANSACTIONS);
                 case Command.Alter alter -> addExtras(index.log(alter.name()));
                 case Command.Fence fence -> addExtras(index.log(fence.name()));
                 case Command.Append append -> first(append.items(), this::append);
@@ -100,6 +103,8 @@ public record HeapLimit(long bytes) {
                         Command.Trim _,
                         Command.Delete _,
                         Command.DeleteSeries _,
+                        Command.EndTransaction _,
+                        Command.ExpireTransactions _,
                         Command.Expire _,
                         Command.Retain _,
                         Command.ForgetProducers _,
@@ -155,6 +160,9 @@ public record HeapLimit(long bytes) {
                 if (refused != null) {
                     return refused;
                 }
+            }
+            if (item.transactional() && grow(Kind.TRANSACTIONS) != null) {
+                return Kind.TRANSACTIONS;
             }
             if (index.version() < LogIndex.FILES_VERSION && grow(Kind.BATCHES) != null) {
                 return Kind.BATCHES; // they cannot leave the heap yet

@@ -37,6 +37,7 @@ final class HeapMeter {
     private long producerCount;
     private long producerBytes;
     private long rangeCount;
+    private long transactionBytes;
 
     private volatile HeapUsage settled;
 
@@ -96,6 +97,7 @@ final class HeapMeter {
                 cursorCount +=
                         (long) sign * log.withCursors(cursors -> cursors.all().size());
                 cursorBytes += sign * log.withCursors(Cursors::heapBytes);
+                transactionBytes += sign * log.transactionBytes();
                 rangeCount += (long) sign * log.compaction().removed().size();
             }
         }
@@ -107,17 +109,21 @@ final class HeapMeter {
                 new Amount(cursorCount, cursorBytes),
                 new Amount(producerCount, producerBytes),
                 new Amount(rangeCount, rangeCount * RANGE_BYTES),
-                new Amount(0, 0));
+                new Amount(0, 0),
+                new Amount(0, transactionBytes));
     }
 
     /** Returns the totals after the last command. */
-    HeapUsage usage(long batchesInHeap) {
+    HeapUsage usage(long batchesInHeap, Amount transactionalIds) {
         HeapUsage now = settled;
         return new HeapUsage(
                 now.logs(),
                 now.cursors(),
                 now.producers(),
                 now.compactedRanges(),
-                new Amount(batchesInHeap, batchesInHeap * BATCH_BYTES));
+                new Amount(batchesInHeap, batchesInHeap * BATCH_BYTES),
+                new Amount(
+                        transactionalIds.count(),
+                        transactionalIds.bytes() + now.transactions().bytes()));
     }
 }

@@ -3,7 +3,8 @@ package io.walnut.wal.logs;
 import java.util.Locale;
 
 /** How much of each kind of state the index holds, with estimates of the heap that it takes. */
-public record HeapUsage(Amount logs, Amount cursors, Amount producers, Amount compactedRanges, Amount batches) {
+public record HeapUsage(
+        Amount logs, Amount cursors, Amount producers, Amount compactedRanges, Amount batches, Amount transactions) {
     /** What grows in the heap. */
     public enum Kind {
         LOGS,
@@ -11,7 +12,9 @@ public record HeapUsage(Amount logs, Amount cursors, Amount producers, Amount co
         PRODUCERS,
         COMPACTED_RANGES,
         /** Only those that are not in index files. */
-        BATCHES;
+        BATCHES,
+        /** Counts the transactional ids. The bytes include their open transactions. */
+        TRANSACTIONS;
 
         @Override
         public String toString() {
@@ -29,15 +32,22 @@ public record HeapUsage(Amount logs, Amount cursors, Amount producers, Amount co
             case PRODUCERS -> producers;
             case COMPACTED_RANGES -> compactedRanges;
             case BATCHES -> batches;
+            case TRANSACTIONS -> transactions;
         };
     }
 
     /** Returns the bytes of all kinds together. */
     public long bytes() {
-        return logs.bytes + cursors.bytes + producers.bytes + compactedRanges.bytes + batches.bytes;
+        return logs.bytes
+                + cursors.bytes
+                + producers.bytes
+                + compactedRanges.bytes
+                + batches.bytes
+                + transactions.bytes;
     }
 
     HeapUsage plusLogBytes(long more) {
-        return new HeapUsage(new Amount(logs.count, logs.bytes + more), cursors, producers, compactedRanges, batches);
+        return new HeapUsage(
+                new Amount(logs.count, logs.bytes + more), cursors, producers, compactedRanges, batches, transactions);
     }
 }

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.TransactionInfo.Status;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.BufferedOutputStream;
@@ -22,16 +23,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
- *  | crc32c u32 over all before
+ *  | from version 4: ids v | transactional id ... | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
  *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
- *            4 policy, 8 filed, 16 attributes
+ *            4 policy, 8 filed, 16 attributes, 32 transactions
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | attributes u16 + UTF-8
+ *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one
  *  filed     first LSN v | last LSN v | first timestamp v | bytes v
@@ -41,6 +43,9 @@ import org.jspecify.annotations.Nullable;
  *  cursor    name u16 + UTF-8 | offset v | moved v | owner u16 + UTF-8 | lease epoch v | lease expires v
  *  policy    compact by key v | keep deletes ms v | codec v | record bytes v | bytes per second v | appends per second v
  *            | ranges v | (distance from the previous one v | length v) ... | clean offset v | compacted v | expires v
+ *  transactional id
+ *            id u16 + UTF-8 | producer id i64 | epoch i32 | has previous u8 | if so: producer id i64 | epoch i32
+ *            | timeout ms v | status u8 | since v | logs v | log id v ...
  * </pre>
  *
  * The version of an image is that of its state plus one. Only version 4 has the rewinds, the files, the {@linkplain ImageLayers layers} and {@code filed}; its
@@ -65,6 +70,11 @@ final class Image {
     static final int POLICY = 4;
     static final int FILED = 8;
     static final int ATTRIBUTES = 16;
+    static final int TRANSACTIONS = 32;
+
+    /** A status is stored as its position in this list. */
+    static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
+
     private static final int BUFFER_BYTES = 1 << 16;
     static final BatchLocation NO_BATCH = new BatchLocation(0, 0, 0, 0, 0, 0);
 
@@ -98,8 +108,9 @@ final class Image {
         });
     }
 
-    /** Writes the entries one by one, without collecting their batches in memory. Returns about the number of bytes. */
-    static long write(OutputStream target, Header header, Entries entries) throws IOException {
+    /** Writes the entries one by one, without collecting their batches in memory. Returns about their length. */
+    static long write(OutputStream target, Header header, Entries entries, List<TransactionInfo> transactions)
+            throws IOException {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
         DataOutputStream out =
@@ -133,10 +144,14 @@ final class Image {
         }
         out.writeInt(entries.count());
         write(out, entries, version);
+        long entryBytes = out.size();
+        if (version > 3) {
+            writeTransactions(out, transactions);
+        }
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());
         out.flush();
-        return out.size();
+        return entryBytes;
     }
 
     /** Writes the content of a layer, which is only the entries. Its file has the checksums. */
@@ -170,6 +185,7 @@ final class Image {
                 !log.policy().equals(LogPolicy.NONE) || !log.compaction().equals(Compaction.NONE);
         boolean attributes =
                 log.policy().minCompactionLagMs() != 0 || !log.attributes().isEmpty();
+        List<OpenTransaction> transactions = log.openTransactions();
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -180,7 +196,8 @@ final class Image {
                 | (extras ? EXTRAS : 0)
                 | (policy ? POLICY : 0)
                 | (filed != null ? FILED : 0)
-                | (attributes ? ATTRIBUTES : 0));
+                | (attributes ? ATTRIBUTES : 0)
+                | (transactions.isEmpty() ? 0 : TRANSACTIONS));
         putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};
         try {
@@ -212,6 +229,46 @@ final class Image {
         if (attributes) {
             putVarint(out, log.policy().minCompactionLagMs());
             putText(out, log.attributes());
+        }
+        if (!transactions.isEmpty()) {
+            putVarint(out, transactions.size());
+            for (OpenTransaction open : transactions) {
+                putProducer(out, open.producer());
+                putRanges(out, open.offsets());
+            }
+        }
+    }
+
+    private static void writeTransactions(DataOutputStream out, List<TransactionInfo> transactions) throws IOException {
+        putVarint(out, transactions.size());
+        for (TransactionInfo known : transactions) {
+            putText(out, known.id());
+            putProducer(out, known.producer());
+            ProducerEpoch previous = known.previous();
+            out.writeBoolean(previous != null);
+            if (previous != null) {
+                putProducer(out, previous);
+            }
+            putVarint(out, known.timeoutMs());
+            out.writeByte(STATUSES.indexOf(known.status()));
+            putVarint(out, known.sinceMs());
+            putVarint(out, known.logIds().size());
+            for (long logId : known.logIds()) {
+                putVarint(out, logId);
+            }
+        }
+    }
+
+    private static void putProducer(DataOutputStream out, ProducerEpoch producer) throws IOException {
+        out.writeLong(producer.producerId());
+        out.writeInt(producer.epoch());
+    }
+
+    private static void putRanges(DataOutputStream out, OffsetRanges ranges) throws IOException {
+        putVarint(out, ranges.size());
+        for (int i = 0; i < ranges.size(); i++) {
+            putVarint(out, ranges.from(i) - (i == 0 ? 0 : ranges.to(i - 1)));
+            putVarint(out, ranges.to(i) - ranges.from(i));
         }
     }
 
@@ -252,12 +309,7 @@ final class Image {
         putVarint(out, policy.maxRecordBytes());
         putVarint(out, policy.maxBytesPerSecond());
         putVarint(out, policy.maxAppendsPerSecond());
-        OffsetRanges removed = compaction.removed();
-        putVarint(out, removed.size());
-        for (int i = 0; i < removed.size(); i++) {
-            putVarint(out, removed.from(i) - (i == 0 ? 0 : removed.to(i - 1)));
-            putVarint(out, removed.to(i) - removed.from(i));
-        }
+        putRanges(out, compaction.removed());
         putVarint(out, compaction.cleanOffset());
         putVarint(out, compaction.timestampMs());
         putVarint(out, compaction.expiresMs());

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a {@link LogIndex} at one moment, whose image one thread can write while commands are applied. Nothing is copied up
+ * The state of a {@link LogIndex} at one moment, whose image one thread can write while commands are applied. No log is copied up
  * front: a log that is about to change, and has not been written yet, is copied first. It must be closed.
  */
 public final class ImageCapture implements AutoCloseable {
@@ -26,6 +26,7 @@ public final class ImageCapture implements AutoCloseable {
     private final ImageLayers.Plan plan;
     private final int logs;
     private final long neededLsn;
+    private final List<TransactionInfo> transactions;
 
     // Guarded by this.
     private final NavigableMap<Long, LogState> preserved = new TreeMap<>();
@@ -36,13 +37,20 @@ public final class ImageCapture implements AutoCloseable {
      * @param header without the layers
      * @param files pinned; closing this object releases them
      */
-    ImageCapture(LogsById byId, Image.Header header, IndexFiles files, ImageLayers.Plan plan, long neededLsn) {
+    ImageCapture(
+            LogsById byId,
+            Image.Header header,
+            IndexFiles files,
+            ImageLayers.Plan plan,
+            long neededLsn,
+            List<TransactionInfo> transactions) {
         this.byId = byId;
         this.header = header;
         this.files = files;
         this.plan = plan;
         this.logs = byId.size();
         this.neededLsn = neededLsn;
+        this.transactions = transactions;
     }
 
     /** Returns an LSN below which the captured state needs no record, or {@link LogIndex#NEEDS_NONE}. */
@@ -71,7 +79,7 @@ public final class ImageCapture implements AutoCloseable {
         Image.Header whole = header.withLayers(layers());
         Image.Entries entries = plan.added() == null ? entries(new LogIds()) : Image.Entries.NONE;
         try {
-            byId.layers.imageWritten(Image.write(target, whole, entries));
+            byId.layers.imageWritten(Image.write(target, whole, entries, transactions));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -33,8 +34,9 @@ final class ImageReader {
         void take(long id, @Nullable LogState log) throws MalformedException;
     }
 
-    /** Reads an image and passes its logs to {@code logs} one by one. They are valid only if this method returns normally. */
-    static Header read(InputStream source, Taker logs) throws IOException, MalformedException {
+    /** Reads an image and passes on its logs and transactional ids one by one. They are valid only if this method returns normally. */
+    static Header read(InputStream source, Consumer<TransactionInfo> transactions, Taker logs)
+            throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
         try {
             int version = readVersion(in);
@@ -50,6 +52,9 @@ final class ImageReader {
                 }
                 logs.take(id, log);
             });
+            for (long left = version > 3 ? in.varint() : 0; left != 0; left--) {
+                transactions.accept(readTransaction(in));
+            }
             int computed = in.checksum();
             int stored = in.i32();
             if (computed != stored) {
@@ -201,7 +206,7 @@ final class ImageReader {
                                 : SEALED
                                         | EXTRAS
                                         | (version > 2 ? POLICY : 0)
-                                        | (version > 3 ? Image.FILED | Image.ATTRIBUTES : 0))) {
+                                        | (version > 3 ? Image.FILED | Image.ATTRIBUTES | Image.TRANSACTIONS : 0))) {
             throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
@@ -229,11 +234,42 @@ final class ImageReader {
             log.configure(Map.of(LogPolicy.Setting.MIN_COMPACTION_LAG_MS, in.varint()));
             log.setAttributes(new String(in.text(), StandardCharsets.UTF_8));
         }
+        for (long left = (flags & Image.TRANSACTIONS) != 0 ? in.varint() : 0; left != 0; left--) {
+            var open = new OpenTransaction(new ProducerEpoch(in.i64(), in.i32()), readRanges(in));
+            if (open.offsets().next(end) != Long.MAX_VALUE) {
+                throw new MalformedException(
+                        "image: log " + id + " ends at " + end + ", but a transaction has later offsets");
+            }
+            log.join(open);
+        }
         if (!log.hasAllBut(log.compaction().removed())) {
             throw new MalformedException(
                     "image: log " + id + ": its batches do not have the records from " + start + " to " + end);
         }
         return log;
+    }
+
+    private static TransactionInfo readTransaction(ImageInput in) throws IOException, MalformedException {
+        String id = new String(in.text(), StandardCharsets.UTF_8);
+        var producer = new ProducerEpoch(in.i64(), in.i32());
+        ProducerEpoch previous = in.u8() == 0 ? null : new ProducerEpoch(in.i64(), in.i32());
+        int timeoutMs = (int) in.varint();
+        int status = in.u8();
+        long sinceMs = in.varint();
+        long logs = in.varint();
+        if (producer.producerId() < 1
+                || id.length() > TransactionInfo.MAX_ID_BYTES
+                || status >= Image.STATUSES.size()
+                || logs < 0
+                || logs > TransactionTable.MAX_LOGS) {
+            throw new MalformedException("image: a transactional id of " + id.length() + " characters with " + producer
+                    + ", status " + status + " and " + logs + " logs");
+        }
+        List<Long> logIds = new ArrayList<>();
+        while (logIds.size() < logs) {
+            logIds.add(in.varint());
+        }
+        return new TransactionInfo(id, producer, previous, timeoutMs, Image.STATUSES.get(status), sinceMs, logIds);
     }
 
     private static OffsetRanges readRanges(ImageInput in) throws IOException, MalformedException {

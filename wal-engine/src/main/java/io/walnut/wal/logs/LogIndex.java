@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -59,7 +60,8 @@ public final class LogIndex {
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
-    private final BatchCommands batches = new BatchCommands(byId, needed, cursors, batchesInHeap);
+    private final TransactionTable transactions = new TransactionTable(this);
+    private final BatchCommands batches = new BatchCommands(byId, needed, cursors, transactions, batchesInHeap);
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
@@ -85,7 +87,7 @@ public final class LogIndex {
     /** The latest version of the state that this program supports. {@link Command#stateVersion} says what needs it. */
     public static final int VERSION = 3;
 
-    /** The version of the state that settings of logs, leases, named producers and transactions need. */
+    /** The version of the state that settings of logs, leases, named producers and atomic appends need. */
     public static final int SETTINGS_VERSION = 2;
 
     /** The version of the state from which batches may be in files, and {@link Retain} takes the place of {@link Expire}. */
@@ -187,6 +189,11 @@ public final class LogIndex {
                 case Command.GrowSeries grow -> series.grow(grow);
                 case Command.ConfigureSeries configure -> series.configure(configure);
                 case Command.DeleteSeries delete -> series.delete(delete.series());
+                case Command.InitTransactions init -> transactions.init(init, advanceTime(init.timestampMs()));
+                case Command.JoinTransaction join -> transactions.join(join, advanceTime(join.timestampMs()));
+                case Command.EndTransaction end -> transactions.end(end, advanceTime(end.timestampMs()));
+                case Command.ExpireTransactions expire ->
+                    transactions.expire(expire, advanceTime(expire.timestampMs()));
                 case Expire expire -> expire(expire);
                 case Retain retain -> retain(retain);
                 case Compact compact -> compact(compact.logId(), compact);
@@ -325,6 +332,10 @@ public final class LogIndex {
         byId.remove(log);
         afterRemoval(log, log.trim(log.info().endOffset(), this::dropped));
         return deleted;
+    }
+
+    void abort(LogState log, long producerId) {
+        afterRemoval(log, log.abort(producerId, this::dropped));
     }
 
     private void dropped(Chunk batch) {
@@ -513,7 +524,7 @@ public final class LogIndex {
 
     /** Returns what the index holds in the heap. Takes constant time. */
     public HeapUsage heapUsage() {
-        return byId.heap.usage(batchesInHeap());
+        return byId.heap.usage(batchesInHeap(), transactions.heapUsage());
     }
 
     @Nullable
@@ -637,6 +648,39 @@ public final class LogIndex {
                         .map(known -> new ProducerPosition(known.epoch, known.nextSequence)));
     }
 
+    /**
+     * Returns the offset below which no record of a log belongs to an open transaction. It never decreases, and lies between the start
+     * and the end of the log. Empty if the log does not exist.
+     */
+    public OptionalLong stableOffset(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? OptionalLong.empty() : OptionalLong.of(log.stableOffset());
+    }
+
+    /** Returns the open transactions that a log has joined. An aborted one leaves this list at the moment its records are removed. */
+    public List<OpenTransaction> openTransactions(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? List.of() : log.openTransactions();
+    }
+
+    /** Returns a transactional id, if it is known. */
+    public Optional<TransactionInfo> transaction(String id) {
+        return Optional.ofNullable(transactions.get(id)).map(known -> rewinds.visible(known));
+    }
+
+    /** Returns all transactional ids, sorted. */
+    public List<TransactionInfo> transactions() {
+        return transactions.all().stream().map(known -> rewinds.visible(known)).toList();
+    }
+
+    /**
+     * Returns the commands that abort the transactions that have timed out, and forget the ids that have been idle for {@code idleMs}.
+     * While there are nearly too many ids, the idle time is at most an hour.
+     */
+    public List<Command> transactionExpiry(long nowMs, long idleMs, int idsPerCommand) {
+        return transactions.expiry(nowMs, idleMs, idsPerCommand);
+    }
+
     /** Returns the ids of all logs, in ascending order. */
     public List<Long> ids() {
         List<Long> ids = new ArrayList<>();
@@ -724,10 +768,13 @@ public final class LogIndex {
         }
     }
 
-    /** Returns the offset at which a compaction must stop because of the log's compaction lag; 0 if the log does not exist. */
+    /** Returns the offset at which a compaction must stop because of the lag or an open transaction; 0 if the log does not exist. */
     public long compactableEnd(long logId, long nowMs) {
         long lagMs = policy(logId).minCompactionLagMs();
-        return (lagMs == 0 ? describe(logId).map(LogInfo::endOffset) : offsetAt(logId, nowMs - lagMs + 1)).orElse(0L);
+        long stable = stableOffset(logId).orElse(0);
+        return lagMs == 0
+                ? stable
+                : Math.min(stable, offsetAt(logId, nowMs - lagMs + 1).orElse(0L));
     }
 
     /** Returns the lowest LSN that any log needs for its records, or {@link #NEEDS_NONE}. The WAL may be trimmed below it. */
@@ -776,7 +823,7 @@ public final class LogIndex {
         }
     }
 
-    /** Captures the state for an image, in constant time. Must not run at the same time as {@link #apply}. */
+    /** Captures the state for an image, without copying any log. Must not run at the same time as {@link #apply}. */
     public synchronized ImageCapture capture() {
         if (lacksLayers) {
             throw new IllegalStateException("this index has no directory for its files");
@@ -785,7 +832,7 @@ public final class LogIndex {
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
         ImageLayers.Plan plan = version >= FILES_VERSION ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
-        var capture = new ImageCapture(byId, header, pinned, plan, neededLsn());
+        var capture = new ImageCapture(byId, header, pinned, plan, neededLsn(), transactions.all());
         byId.captures.add(capture);
         return capture;
     }
@@ -807,7 +854,7 @@ public final class LogIndex {
     public static LogIndex load(InputStream source) throws IOException, MalformedException {
         LogIndex index = new LogIndex();
         var inImage = new LogIds();
-        Image.Header header = ImageReader.read(source, (id, log) -> {
+        Image.Header header = ImageReader.read(source, index.transactions::put, (id, log) -> {
             inImage.add(id);
             index.restore(log);
         });

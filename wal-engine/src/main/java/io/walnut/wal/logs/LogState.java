@@ -10,6 +10,7 @@ import io.walnut.wal.logs.Result.Rejection;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -51,6 +52,9 @@ final class LogState extends BatchIndex {
         Compaction compaction = Compaction.NONE;
         long writerEpoch;
         String attributes = "";
+
+        @Nullable
+        LogTransactions transactions; // null while none is open
     }
 
     LogState(long id, byte[] nameBytes, long createdMs) {
@@ -76,6 +80,7 @@ final class LogState extends BatchIndex {
             own.compaction = source.compaction;
             own.writerEpoch = source.writerEpoch;
             extras = own;
+            other.openTransactions().forEach(this::join);
         }
     }
 
@@ -177,6 +182,9 @@ final class LogState extends BatchIndex {
         if (item.producerId() != 0) {
             Objects.requireNonNull(producers, "not unpacked").remember(item, offset, timestampMs);
         }
+        if (item.transactional()) {
+            Objects.requireNonNull(transactions()).appended(item.producerId(), offset, endOffset());
+        }
         if (item.writerEpoch() > writerEpoch()) {
             extras().writerEpoch = item.writerEpoch();
         }
@@ -186,7 +194,7 @@ final class LogState extends BatchIndex {
     /** Returns the outcome of an append that is refused or a duplicate, or null if the append may proceed. */
     synchronized @Nullable AppendOutcome check(AppendItem item) {
         if (item.producerId() != 0) {
-            AppendOutcome known = checkSequence(item);
+            AppendOutcome known = checkProducer(item);
             if (known != null) {
                 return known;
             }
@@ -211,6 +219,39 @@ final class LogState extends BatchIndex {
                     endOffset());
         }
         return null;
+    }
+
+    /** {@link TransactionTable} has checked the epoch of a transactional batch. */
+    private @Nullable AppendOutcome checkProducer(AppendItem item) {
+        OpenTransaction open = openTransaction(item.producerId());
+        if (item.transactional() != (open != null)) {
+            return notAppended(
+                    Reason.TRANSACTION_STATE,
+                    "producer " + item.producerId()
+                            + (open == null
+                                    ? " has no open transaction that includes log '" + name()
+                                            + "'; add the log to one first"
+                                    : " has an open transaction in log '" + name()
+                                            + "'; expected a transactional batch"),
+                    0);
+        }
+        int ranges = open == null ? 0 : open.offsets().size();
+        if (ranges > 0 && producers().get(item.producerId()) == null) {
+            // A retry of the transaction's first batch would look like the batch of a new producer.
+            return notAppended(
+                    Reason.OUT_OF_SEQUENCE,
+                    "log '" + name() + "' has too many producers, and has forgotten producer " + item.producerId()
+                            + " during its transaction",
+                    0);
+        }
+        AppendOutcome known = checkSequence(item);
+        return known != null || ranges < LogTransactions.MAX_RANGES
+                ? known
+                : notAppended(
+                        Reason.TRANSACTION_LIMIT,
+                        "the transaction has " + ranges + " separate ranges of offsets in log '" + name()
+                                + "', which is the maximum; commit more often",
+                        0);
     }
 
     /** Returns the outcome of an append that is not the next one of its producer, or null if it is. */
@@ -272,6 +313,72 @@ final class LogState extends BatchIndex {
 
     private NotAppended notAppended(Reason reason, String message, long expected) {
         return new NotAppended(new Rejection(reason, message, startOffset(), endOffset(), expected));
+    }
+
+    private @Nullable LogTransactions transactions() {
+        return extras == null ? null : extras.transactions;
+    }
+
+    synchronized @Nullable OpenTransaction openTransaction(long producerId) {
+        LogTransactions open = transactions();
+        return open == null ? null : open.get(producerId);
+    }
+
+    synchronized List<OpenTransaction> openTransactions() {
+        LogTransactions open = transactions();
+        return open == null ? List.of() : open.all();
+    }
+
+    synchronized long transactionBytes() {
+        LogTransactions open = transactions();
+        return open == null ? 0 : open.heapBytes();
+    }
+
+    /** See {@link LogIndex#stableOffset}. */
+    synchronized long stableOffset() {
+        LogTransactions open = transactions();
+        return open == null ? endOffset() : Math.clamp(open.firstOffset(), startOffset(), endOffset());
+    }
+
+    synchronized void join(OpenTransaction transaction) {
+        Extras own = extras();
+        if (own.transactions == null) {
+            own.transactions = new LogTransactions();
+        }
+        own.transactions.put(transaction);
+    }
+
+    /** Ends the transaction of a producer in this log and keeps its records. Returns their offsets. */
+    synchronized OffsetRanges leave(long producerId) {
+        LogTransactions open = transactions();
+        if (open == null) {
+            return OffsetRanges.NONE;
+        }
+        OffsetRanges offsets = open.remove(producerId);
+        if (open.isEmpty()) {
+            extras().transactions = null;
+        }
+        return offsets;
+    }
+
+    /** Ends the transaction of a producer in this log and removes its records. See {@link #trim} for {@code dropped} and the result. */
+    synchronized boolean abort(long producerId, Consumer<Chunk> dropped) {
+        OffsetRanges offsets = leave(producerId);
+        if (offsets.size() == 0) {
+            return false;
+        }
+        LiveOffsets before = liveOffsets();
+        OffsetRanges aborted = offsets.within(startOffset(), endOffset());
+        OffsetRanges gaps = aborted;
+        if (!sealed) { // the offset of Kafka's abort marker; the end of a sealed log must not move
+            gaps = gaps.union(
+                    new OffsetRanges.Builder().add(endOffset(), endOffset() + 1).build());
+            skipOffset();
+        }
+        Compaction last = compaction();
+        extras().compaction =
+                new Compaction(last.removed().union(gaps), last.cleanOffset(), last.timestampMs(), last.expiresMs());
+        return remove(before, startOffset(), aborted, dropped);
     }
 
     synchronized void seal() {
@@ -414,7 +521,7 @@ final class LogState extends BatchIndex {
     /** Applies a compaction. The parameter and the result are those of {@link #trim}. */
     synchronized boolean compact(Compaction next, Consumer<Chunk> dropped) {
         LiveOffsets before = liveOffsets();
-        Compaction within = next.within(startOffset(), endOffset());
+        Compaction within = next.within(startOffset(), stableOffset());
         extras().compaction = compaction().then(within);
         return remove(before, startOffset(), within.removed(), dropped);
     }
@@ -511,6 +618,7 @@ final class LogState extends BatchIndex {
         if (settings().maxRecords() > 0) {
             due = Math.max(due, endOffset() - settings().maxRecords());
         }
+        due = Math.min(due, stableOffset()); // readers have not had a chance to see the records from there on
         // Records that a compaction has removed may be younger than the limits, and readers can pass them.
         return compaction().removed().skipBack(due);
     }

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -126,12 +127,12 @@ final class Producers {
     }
 
     /**
-     * Forgets the producers that were last used before a time, except those that were opened by name. A producer whose epoch was
-     * ended has no batch with a time, so it counts as used when this method first sees it.
+     * Forgets the producers that were last used before a time, except those that were opened by name or are in a transaction.
+     * A producer whose epoch was ended has no batch with a time, so it counts as used when this method first sees it.
      */
-    void forgetIdle(long beforeMs, long nowMs, long endOffset) {
+    void forgetIdle(long beforeMs, long nowMs, long endOffset, LongPredicate inTransaction) {
         for (ProducerState producer : List.copyOf(byId.values())) {
-            if (producer.isIdle(beforeMs, endOffset)) {
+            if (producer.isIdle(beforeMs, endOffset) && !inTransaction.test(producer.id)) {
                 ProducerState _ = take(producer.id);
                 idleBelow = Math.max(idleBelow, producer.lastOffset() + 1);
                 if (Integer.compareUnsigned(producer.epoch, idleEpoch) > 0) {

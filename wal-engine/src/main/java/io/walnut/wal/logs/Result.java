@@ -37,6 +37,9 @@ public sealed interface Result {
      */
     record Opened(int epoch, long appended) implements Result {}
 
+    /** A transactional id has a new epoch. */
+    record Initialized(ProducerEpoch producer) implements Result {}
+
     /** The outcome of one item of an append command. */
     sealed interface AppendOutcome {}
 
@@ -127,6 +130,8 @@ public sealed interface Result {
                         .putLong(expiresMs)
                         .putLong(offset)
                         .flip();
+            case Initialized(ProducerEpoch(long producerId, int epoch)) ->
+                allocate(6, 8 + 4).putLong(producerId).putInt(epoch).flip();
             case Opened(int epoch, long appended) ->
                 allocate(5, 4 + 8).putInt(epoch).putLong(appended).flip();
             case Appends(List<AppendOutcome> outcomes) -> {
@@ -185,6 +190,7 @@ public sealed interface Result {
                 }
                 case 4 -> new Leased(bytes.i64(), bytes.i64(), bytes.i64());
                 case 5 -> new Opened(bytes.i32(), bytes.i64());
+                case 6 -> new Initialized(new ProducerEpoch(bytes.i64(), bytes.i32()));
                 default -> throw new MalformedException("result: kind " + kind + " is unknown");
             };
         });

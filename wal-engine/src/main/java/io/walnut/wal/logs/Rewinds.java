@@ -136,6 +136,10 @@ record Rewinds(List<Step> steps) {
                         batch.bytes());
     }
 
+    TransactionInfo visible(TransactionInfo known) {
+        return steps.isEmpty() ? known : known.with(known.status(), visible(known.sinceMs()), known.logIds());
+    }
+
     Result visible(Result result) {
         if (steps.isEmpty()) {
             return result;
@@ -144,7 +148,7 @@ record Rewinds(List<Step> steps) {
             case Result.Done(LogInfo log) -> new Result.Done(visible(log));
             case Result.Appends(List<AppendOutcome> outcomes) ->
                 new Result.Appends(outcomes.stream().map(this::visible).toList());
-            case Result.Rejected _, Result.Opened _, Result.Leased _ -> result;
+            case Result.Rejected _, Result.Opened _, Result.Leased _, Result.Initialized _ -> result;
         };
     }
 

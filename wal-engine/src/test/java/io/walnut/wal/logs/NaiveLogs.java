@@ -192,8 +192,14 @@ final class NaiveLogs {
             when version < 3 && configure.changes().containsKey(LogPolicy.Setting.MIN_COMPACTION_LAG_MS) ->
                 rejected(Reason.MALFORMED, null, 0);
             case Command.Configure configure -> configure(configure);
-            case Command.CreateSeries _, Command.GrowSeries _, Command.ConfigureSeries _, Command.DeleteSeries _ ->
-                throw new IllegalArgumentException("not in this model: " + command);
+            case Command.CreateSeries _,
+                    Command.GrowSeries _,
+                    Command.ConfigureSeries _,
+                    Command.DeleteSeries _,
+                    Command.InitTransactions _,
+                    Command.JoinTransaction _,
+                    Command.EndTransaction _,
+                    Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
             case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
                 expire(

@@ -163,6 +163,7 @@ public final class Restore implements AutoCloseable {
             case Command.Configure configure -> configure.timestampMs();
             case Command.CreateSeries create -> create.timestampMs();
             case Command.GrowSeries grow -> grow.timestampMs();
+            case Command.EndTransaction end -> end.timestampMs();
             case Command.Lease lease -> lease.timestampMs();
             case Command.Expire expire -> expire.timestampMs();
             case Command.Retain retain -> retain.timestampMs();

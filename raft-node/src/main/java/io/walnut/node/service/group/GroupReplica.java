@@ -15,7 +15,9 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
+import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.List;
 import java.util.Map;
@@ -160,6 +162,26 @@ public final class GroupReplica implements LogReplica {
                     return log.endOffset() - from - removed.offsets();
                 })
                 .orElse(0L);
+    }
+
+    @Override
+    public long stableOffset(LogInfo log) {
+        return Math.min(log.endOffset(), pages.index().stableOffset(log.id()).orElse(Long.MAX_VALUE));
+    }
+
+    @Override
+    public List<OpenTransaction> openTransactions(long logId) {
+        return pages.index().openTransactions(logId);
+    }
+
+    @Override
+    public Optional<TransactionInfo> transaction(String id) {
+        return pages.index().transaction(id);
+    }
+
+    @Override
+    public List<TransactionInfo> transactions() {
+        return pages.index().transactions();
     }
 
     @Override

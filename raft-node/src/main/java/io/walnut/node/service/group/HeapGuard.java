@@ -104,6 +104,7 @@ public final class HeapGuard {
             case LOGS -> "delete logs that are no longer used";
             case CURSORS -> "remove cursors that are no longer used";
             case PRODUCERS -> "reuse clients and appenders, lower producers.idle-time";
+            case TRANSACTIONS -> "reuse transactional ids, commit more often";
             case COMPACTED_RANGES -> "trim or delete compacted logs";
             case BATCHES -> "start and upgrade all nodes so that batches can leave the heap, trim logs";
         };

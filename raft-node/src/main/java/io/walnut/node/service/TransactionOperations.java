@@ -1,0 +1,151 @@
+package io.walnut.node.service;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.TransactionInfo;
+import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Begins and ends transactions that span several requests. Their batches are appended like any others. A caller needs the permission
+ * {@code append} on the name {@code _kafka/transactions/ID}. {@link ServiceException.Rejected#reason} says why the state has refused a
+ * request. Thread-safe; the methods block.
+ */
+public final class TransactionOperations {
+    /** The longest timeout. An open transaction holds back the readers of its logs. */
+    public static final int MAX_TIMEOUT_MS = 15 * 60_000;
+
+    private static final String PERMISSION_PREFIX = ServiceOperation.INTERNAL_PREFIX + "transactions/";
+
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LogLookup lookup;
+    private final BoundedWait wait;
+    private final CallRunner calls;
+    private final int logsPerCommand;
+    private final SecureRandom random = new SecureRandom();
+
+    TransactionOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogLookup lookup,
+            BoundedWait wait,
+            CallRunner calls,
+            int entryBytes) {
+        this.replica = replica;
+        this.leader = leader;
+        this.lookup = lookup;
+        this.wait = wait;
+        this.calls = calls;
+        this.logsPerCommand = entryBytes / 2 / Long.BYTES;
+    }
+
+    /** Throws unless the caller may use a transactional id. Does not block. */
+    public void authorize(CallContext call, String id) throws ServiceException {
+        call.authorize(ServiceOperation.TRANSACT, PERMISSION_PREFIX + id);
+    }
+
+    /**
+     * Begins the next epoch of a transactional id, which fences its earlier producers and aborts its open transaction.
+     *
+     * @param expected the caller's present epoch, or null if it has just started. With an epoch, a retry gets the same result
+     */
+    public ProducerEpoch init(CallContext call, String id, long timeoutMs, @Nullable ProducerEpoch expected)
+            throws ServiceException {
+        return change(call, id, () -> {
+            if (timeoutMs < 1 || timeoutMs > MAX_TIMEOUT_MS) {
+                throw ServiceException.invalid(
+                        "the transaction timeout is " + timeoutMs + " ms; expected 1 to " + MAX_TIMEOUT_MS);
+            }
+            var init = new Command.InitTransactions(
+                    leader.nowMs(), id, (int) timeoutMs, random.nextLong(1, Long.MAX_VALUE), expected);
+            return ((Result.Initialized) apply(call, init)).producer();
+        });
+    }
+
+    /** Lets a transaction append to logs, and opens it if necessary. No log joins if one is missing, or the caller may not append to it. */
+    public void join(CallContext call, String id, ProducerEpoch producer, List<String> logs) throws ServiceException {
+        for (String log : logs) {
+            call.authorize(ServiceOperation.APPEND, log);
+        }
+        joinAuthorized(call, id, producer, logs);
+    }
+
+    /** Like {@link #join}, for an internal log to which the node appends on behalf of the caller. */
+    public void joinInternal(CallContext call, String id, ProducerEpoch producer, String log) throws ServiceException {
+        if (!log.startsWith(ServiceOperation.INTERNAL_PREFIX)) {
+            throw new IllegalArgumentException("log '" + log + "' is not an internal one");
+        }
+        joinAuthorized(call, id, producer, List.of(log));
+    }
+
+    private void joinAuthorized(CallContext call, String id, ProducerEpoch producer, List<String> logs)
+            throws ServiceException {
+        List<Long> _ = change(call, id, () -> {
+            List<Long> logIds = new ArrayList<>();
+            for (String log : logs) {
+                logIds.add(lookup.atLeader(call, log, Command.ANY_LOG).id());
+            }
+            for (int from = 0; from < logIds.size(); from += logsPerCommand) {
+                List<Long> part = logIds.subList(from, Math.min(logIds.size(), from + logsPerCommand));
+                Result _ = apply(call, new Command.JoinTransaction(leader.nowMs(), id, producer, part));
+            }
+            return logIds;
+        });
+    }
+
+    /** Commits or aborts the open transaction in all its logs. Durable on a majority on return. A retry succeeds again. */
+    public void end(CallContext call, String id, ProducerEpoch producer, boolean commit) throws ServiceException {
+        Result _ =
+                change(call, id, () -> apply(call, new Command.EndTransaction(leader.nowMs(), id, producer, commit)));
+    }
+
+    /** Returns a transactional id after a read barrier, if it is known. */
+    public Optional<TransactionInfo> describe(CallContext call, String id) throws ServiceException {
+        return calls.run(call, ServiceOperation.DESCRIBE, PERMISSION_PREFIX + id, () -> {
+            lookup.barrier(call, Consistency.LINEARIZABLE);
+            return replica.transaction(id);
+        });
+    }
+
+    /** Returns the transactional ids that the caller may describe, sorted, after a read barrier. */
+    public List<TransactionInfo> list(CallContext call) throws ServiceException {
+        return calls.run(call, ServiceOperation.LIST, "", () -> {
+            lookup.barrier(call, Consistency.LINEARIZABLE);
+            return replica.transactions().stream()
+                    .filter(known -> call.may(ServiceOperation.DESCRIBE, PERMISSION_PREFIX + known.id()))
+                    .toList();
+        });
+    }
+
+    /** Returns the logs of a transaction that still exist, and that the caller may describe. */
+    public List<LogInfo> logsOf(CallContext call, TransactionInfo transaction) {
+        return transaction.logIds().stream()
+                .flatMap(logId -> replica.find(logId).stream())
+                .filter(log -> call.may(ServiceOperation.DESCRIBE, log.name()))
+                .toList();
+    }
+
+    private <T> T change(CallContext call, String id, CallRunner.Work<T> work) throws ServiceException {
+        return calls.run(call, ServiceOperation.TRANSACT, PERMISSION_PREFIX + id, () -> {
+            int bytes = id.getBytes(StandardCharsets.UTF_8).length;
+            if (bytes == 0 || bytes > TransactionInfo.MAX_ID_BYTES) {
+                throw ServiceException.invalid(
+                        "the transactional id has " + bytes + " bytes; expected 1 to " + TransactionInfo.MAX_ID_BYTES);
+            }
+            leader.requireLeader();
+            return work.run();
+        });
+    }
+
+    private Result apply(CallContext call, Command command) throws ServiceException {
+        leader.requireStateVersion(command.stateVersion());
+        return wait.forChange(call, leader.apply(command));
+    }
+}
