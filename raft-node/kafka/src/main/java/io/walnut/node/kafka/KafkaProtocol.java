@@ -1,11 +1,12 @@
 package io.walnut.node.kafka;
 
-import io.walnut.node.kafka.produce.ProduceApi;
-import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.KafkaModule;
+import io.walnut.node.kafka.admin.AdminApis;
 import io.walnut.node.kafka.broker.Brokers;
 import io.walnut.node.kafka.fetch.FetchApi;
 import io.walnut.node.kafka.fetch.ListOffsetsApi;
-import io.walnut.node.KafkaModule;
+import io.walnut.node.kafka.produce.ProduceApi;
+import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.transaction.ProducerIdApi;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaPort;
@@ -16,9 +17,15 @@ import java.util.function.Consumer;
 public final class KafkaProtocol implements KafkaModule {
     @Override
     public void start(NodeParts node, Consumer<AutoCloseable> opened) throws IOException {
-        Topics topics = new Topics(node.service(), node.config()); Brokers brokers = new Brokers(node.cluster(), node.config()); opened.accept(brokers);
+        Topics topics = new Topics(node.service(), node.config());
+        Brokers brokers = new Brokers(node.cluster(), node.config());
+        opened.accept(brokers);
 
-Apis apis = new Apis(); new ProduceApi(node.service(), topics).addTo(apis); new FetchApi(node.service(), topics, brokers).addTo(apis); new ListOffsetsApi(node.service(), topics).addTo(apis);
+        Apis apis = new Apis();
+        new AdminApis(node.service(), node.forwarded(), topics, brokers, node.config()).addTo(apis);
+        new ProduceApi(node.service(), topics).addTo(apis);
+        new FetchApi(node.service(), topics, brokers).addTo(apis);
+        new ListOffsetsApi(node.service(), topics).addTo(apis);
         new ProducerIdApi().addTo(apis);
 
         opened.accept(KafkaPort.open(node.config(), apis, node.access(), node.metrics()));
