@@ -92,6 +92,11 @@ public final class LogCatalog {
                 Setting.COMPRESSION, policy.codec());
     }
 
+    /** Returns the writer epoch of a log; 0 if it has none or is gone. */
+    public long writerEpoch(long logId) {
+        return replica.writerEpoch(logId);
+    }
+
     /** Returns the text that a protocol has stored with a log; empty if the log is gone. */
     public String attributes(long logId) {
         return replica.attributes(logId);
