@@ -89,7 +89,7 @@ public enum Metric {
     WALNUT_ACCESS_REFUSED_TOTAL(
             SECURITY,
             COUNTER,
-            "Calls and connections refused for their credentials, their rights or a limit of the port."),
+            "Calls and connections refused for their credentials, their permissions or a limit of the port."),
     WALNUT_AUDIT_DROPPED_TOTAL(SECURITY, COUNTER, "Events that are missing in the audit log."),
     WALNUT_TLS_EXPIRY_TIMESTAMP_SECONDS(
             SECURITY,
