@@ -83,7 +83,7 @@ public final class PageReader {
         OffsetRanges removed = span.compaction().removed();
         BatchReader reader = new BatchReader(commands, logId);
         List<Run> runs = new ArrayList<>();
-        long next = removed.skip(query.fromOffset);
+        long next = skipGap(removed, query.fromOffset, query);
         long records = 0;
         long bytes = 0;
         int pieces = 0;
@@ -131,9 +131,14 @@ public final class PageReader {
                 runs.add(run);
                 records += run.recordsFrom(query.fromOffset);
             }
-            next = removed.skip(next);
+            next = skipGap(removed, next, query);
         }
         return Optional.of(new RecordPage(runs, removed.within(query.fromOffset, next), next));
+    }
+
+    /** A gap may have grown beyond the end that the caller knows, and a page must not. */
+    private static long skipGap(OffsetRanges removed, long offset, Query query) {
+        return Math.max(offset, Math.min(removed.skip(offset), query.toOffset));
     }
 
     private Optional<LogIndex.Span> span(long logId, Query query) throws UnreadableException {

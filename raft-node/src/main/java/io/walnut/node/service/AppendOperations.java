@@ -11,6 +11,7 @@ import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -174,12 +175,16 @@ public final class AppendOperations {
             call.authorize(ServiceOperation.MOVE_CURSOR, update.log());
         }
         leader.requireLeader();
-        checkParts(batches, updates);
+        long bytes = checkParts(batches, updates);
         List<Command.CursorMove> moves = new ArrayList<>();
         for (CursorUpdate update : updates) {
             moves.add(update.toMove(lookup.atLeader(call, update.log(), Command.ANY_LOG)));
         }
         List<AppendItem> items = admit(call, batches);
+        if (bytes + (long) Command.FLAGS_BYTES * items.size() > limits.entryBytes()) {
+            // The times only speed up searches, so they must not lower the limit.
+            items.replaceAll(item -> item.withRecordTimes(RecordTimes.UNKNOWN));
+        }
         var result = (Result.Appends)
                 wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), items, moves)));
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
@@ -195,7 +200,8 @@ public final class AppendOperations {
         return receipts;
     }
 
-    private void checkParts(List<NewBatch> batches, List<CursorUpdate> updates) throws ServiceException {
+    /** Returns the encoded size of the parts, without flags and record times. */
+    private long checkParts(List<NewBatch> batches, List<CursorUpdate> updates) throws ServiceException {
         int parts = batches.size() + updates.size();
         if (parts == 0) {
             throw ServiceException.invalid("the call has 0 batches and moves of cursors; expected 1 to " + MAX_PARTS);
@@ -225,6 +231,7 @@ public final class AppendOperations {
                     "the batches have " + bytes + " bytes together; the limit of this cluster is " + limits.entryBytes()
                             + " (limits.entry-size): append less at once, or raise the limit on all nodes");
         }
+        return bytes;
     }
 
     /**
@@ -249,11 +256,20 @@ public final class AppendOperations {
         NewBatch.Transcoded plain = transcoder == null
                 ? new NewBatch.Transcoded(batch.records(), batch.crc32c(), false)
                 : transcoder.transcode(policy, limits.batchBytes());
-        new BatchCheck(limits, policy).check(plain.records(), batch.count(), plain.crc32c());
+        RecordTimes times = new BatchCheck(limits, policy).check(plain.records(), batch.count(), plain.crc32c());
         NewBatch.Stamp producer = batch.producer();
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
             BatchCheck.check(producer, batch.count());
+            if (producer.transactional() && replica.stateVersion() < LogIndex.FILES_VERSION) {
+                // The state would refuse the whole entry, including the batches of other clients.
+                throw ServiceException.rejected(new Result.Rejection(
+                        Result.Reason.UNKNOWN_TRANSACTION,
+                        "the batch is transactional, but this cluster has never had a transaction",
+                        0,
+                        0,
+                        0));
+            }
         }
         ArgumentChecks.checkOffset(batch.expectedOffset().orElse(0));
         if (batch.writerEpoch() < 0) {
@@ -272,7 +288,9 @@ public final class AppendOperations {
                 plain.crc32c(),
                 stored(batch, plain, policy),
                 condition(batch),
-                batch.writerEpoch());
+                batch.writerEpoch(),
+                producer != null && producer.transactional(),
+                replica.stateVersion() >= LogIndex.FILES_VERSION ? times : RecordTimes.UNKNOWN);
     }
 
     private ByteBuffer stored(NewBatch batch, NewBatch.Transcoded plain, LogPolicy policy) {

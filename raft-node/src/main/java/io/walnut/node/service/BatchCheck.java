@@ -6,6 +6,8 @@ import com.google.protobuf.WireFormat;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
@@ -13,7 +15,7 @@ import java.util.zip.CRC32C;
 /**
  * Checks a batch before it is appended: the checksum must match, every reader must be able to decode the records, and they must
  * be within the limits. The size of a record is that of its key, value and headers without the encoding, which is the size that
- * its writer knows. Copies only the names of headers.
+ * its writer knows. Copies only the names of headers. One instance checks one batch at a time.
  */
 final class BatchCheck {
     /** Empty headers add nothing to the size of a record, but each costs its readers an object. Readers apply no such limit. */
@@ -34,13 +36,20 @@ final class BatchCheck {
     private final int maxRecordBytes;
     private final LogPolicy policy;
 
+    // The times of the current batch.
+    private long highestMs;
+    private boolean usesAppendTime;
+
     BatchCheck(NodeConfig.Limits limits, LogPolicy policy) {
         this.policy = policy;
         this.maxBatchBytes = limits.batchBytes();
         this.maxRecordBytes = limits.recordBytes();
     }
 
-    void check(ByteBuffer bytes, int sentCount, int sentCrc) throws ServiceException {
+    /** Returns the times of the records, for the index. */
+    RecordTimes check(ByteBuffer bytes, int sentCount, int sentCrc) throws ServiceException {
+        highestMs = Long.MIN_VALUE;
+        usesAppendTime = false;
         if (bytes.remaining() > maxBatchBytes) {
             try {
                 int _ = records(bytes);
@@ -68,6 +77,7 @@ final class BatchCheck {
             throw ServiceException.invalid("the batch has " + count + " records, but its count is "
                     + Integer.toUnsignedString(sentCount) + "; it must have at least one record");
         }
+        return new RecordTimes(highestMs, usesAppendTime);
     }
 
     /**
@@ -118,6 +128,7 @@ final class BatchCheck {
         boolean deletes = false;
         int valueBytes = 0;
         int headers = 0;
+        long timeMs = BatchWriter.BATCH_TIME;
         long size = 0;
         for (int field = in.readTag(); field != 0; field = in.readTag()) {
             switch (WireFormat.getTagFieldNumber(field)) {
@@ -133,15 +144,18 @@ final class BatchCheck {
                     headers++;
                     size += header(in, lengthOf(in, field));
                 }
-                case RECORD_TIME_MS -> {
-                    long _ = number(in, field);
-                }
+                case RECORD_TIME_MS -> timeMs = number(in, field);
                 case RECORD_DELETE -> deletes = number(in, field) != 0;
                 case RECORD_TIME_TO_LIVE_MS -> checkTimeToLive(number(in, field), ordinal);
                 default -> size += skip(in, field);
             }
         }
         in.popLimit(outer);
+        if (timeMs == BatchWriter.BATCH_TIME) {
+            usesAppendTime = true;
+        } else {
+            highestMs = Math.max(highestMs, timeMs);
+        }
         if (deletes && (!hasKey || valueBytes > 0)) {
             throw ServiceException.invalid(named(ordinal) + " is a delete "
                     + (hasKey ? "with a value" : "without a key") + "; a delete must have a key and no value");

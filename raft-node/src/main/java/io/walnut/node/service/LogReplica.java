@@ -37,6 +37,12 @@ public interface LogReplica {
     /** Returns the offset of the first record appended at or after a time, or the end of the log. Empty if the log is gone. */
     Optional<Long> offsetAt(long logId, long timestampMs);
 
+    /** See {@link LogIndex#skipToRecordTime}. */
+    Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs);
+
+    /** See {@link LogIndex#highestRecordTime}. */
+    Optional<Long> highestRecordTime(long logId, long toOffset);
+
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */
     List<LogInfo> list(String prefix, String after, int limit);
 
@@ -67,7 +73,7 @@ public interface LogReplica {
     /** See {@link LogIndex#producer}. */
     Optional<ProducerPosition> producer(long logId, long producerId);
 
-    /** Returns the number of records between the start and the end of a log that compactions have removed. */
+    /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
     long compactedRecords(long logId);
 
     /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */

@@ -6,14 +6,11 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.record.BatchView;
-import io.walnut.wal.record.MalformedRecordException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Reads and tails logs. Any member serves these operations. Thread-safe. */
+/** Reads and tails logs, up to their {@linkplain #stableOffset stable offsets} unless the caller gives another end. Any member serves these operations. Thread-safe. */
 public final class ReadOperations {
     private final LogReplica replica;
     private final LogLookup lookup;
@@ -86,7 +83,8 @@ public final class ReadOperations {
     public RecordPage fetch(
             CallContext call, LogInfo log, long fromOffset, long maxRecords, long maxBytes, Consumer<Runnable> release)
             throws ServiceException {
-        return fetch(call, log, new PageReader.Query(fromOffset, log.endOffset(), maxRecords, maxBytes, null), release);
+        return fetch(
+                call, log, new PageReader.Query(fromOffset, stableOffset(log), maxRecords, maxBytes, null), release);
     }
 
     /**
@@ -102,7 +100,7 @@ public final class ReadOperations {
 
     /** Returns the offset below which no record of a log belongs to an open transaction. */
     public long stableOffset(LogInfo log) {
-        return log.endOffset();
+        return replica.stableOffset(log);
     }
 
     /** Starts to watch logs. The caller should then look at them once more before it waits. */
@@ -117,45 +115,14 @@ public final class ReadOperations {
     public Optional<TimedOffset> findByRecordTime(CallContext call, LogInfo log, long timeMs, long toOffset)
             throws ServiceException {
         call.authorize(ServiceOperation.DESCRIBE, log.name());
-        return scanTimes(log, timeMs, toOffset).filter(found -> found.timeMs >= timeMs);
+        return new RecordTimeScan(replica, call, log, toOffset).first(timeMs);
     }
 
     /** Returns the first record with the highest time below {@code toOffset}. */
     public Optional<TimedOffset> findHighestRecordTime(CallContext call, LogInfo log, long toOffset)
             throws ServiceException {
         call.authorize(ServiceOperation.DESCRIBE, log.name());
-        return scanTimes(log, Long.MAX_VALUE, toOffset);
-    }
-
-    /** Returns the first record at or after a time, or else the one with the highest time. */
-    private Optional<TimedOffset> scanTimes(LogInfo log, long timeMs, long toOffset) throws ServiceException {
-        TimedOffset highest = null;
-        BatchView record = new BatchView();
-        for (long next = log.startOffset(); next < toOffset; ) {
-            List<Runnable> borrowed = new ArrayList<>();
-            try {
-                RecordPage page = replica.read(
-                        log, new PageReader.Query(next, toOffset, Long.MAX_VALUE, 256 << 10, null), borrowed::add);
-                for (RecordPage.Run run : page.runs()) {
-                    record.over(run.bytes());
-                    for (long offset = run.baseOffset(); record.next(); offset++) {
-                        long time = record.timeMs(run.timestampMs());
-                        if (offset >= next && (highest == null || time > highest.timeMs)) {
-                            highest = new TimedOffset(offset, time);
-                            if (time >= timeMs) {
-                                return Optional.of(highest);
-                            }
-                        }
-                    }
-                }
-                next = page.nextOffset();
-            } catch (MalformedRecordException e) {
-                throw ServiceException.from(e);
-            } finally {
-                borrowed.forEach(Runnable::run);
-            }
-        }
-        return Optional.ofNullable(highest);
+        return new RecordTimeScan(replica, call, log, toOffset).highest();
     }
 
     private RecordPage fetch(CallContext call, LogInfo log, PageReader.Query query, Consumer<Runnable> release)

@@ -32,7 +32,7 @@ public enum ServiceOperation {
     CHANGE_CLUSTER(Permission.ADMIN, true);
 
     /** The logs below this prefix hold the state of the Kafka port. */
-    static final String INTERNAL_PREFIX = "_kafka/";
+    public static final String INTERNAL_PREFIX = "_kafka/";
 
     final Permission permission;
     final boolean audited;

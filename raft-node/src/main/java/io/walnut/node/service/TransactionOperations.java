@@ -51,6 +51,29 @@ public final class TransactionOperations {
         call.authorize(ServiceOperation.TRANSACT, PERMISSION_PREFIX + id);
     }
 
+    /** Like {@link #authorize}, and also throws unless the producer belongs to the id. Blocks only if it does not seem to. */
+    public void authorizeBatch(CallContext call, String id, long producerId) throws ServiceException {
+        authorize(call, id);
+        if (!hasProducer(id, producerId)) {
+            leader.requireLeader();
+            lookup.barrier(call, Consistency.LINEARIZABLE);
+            if (!hasProducer(id, producerId)) {
+                throw ServiceException.rejected(new Result.Rejection(
+                        Result.Reason.UNKNOWN_TRANSACTION,
+                        "producer " + producerId + " does not belong to the transactional id of the request",
+                        0,
+                        0,
+                        0));
+            }
+        }
+    }
+
+    private boolean hasProducer(String id, long producerId) {
+        return replica.transaction(id)
+                .filter(known -> known.producer().producerId() == producerId)
+                .isPresent();
+    }
+
     /**
      * Begins the next epoch of a transactional id, which fences its earlier producers and aborts its open transaction.
      *

@@ -317,4 +317,24 @@ class KeyCompactionTest {
                 .isTrue();
         assertThat(log.read(0, 1_000, null)).containsExactly(1L, 2L);
     }
+
+    @Test
+    void recordsWithinTheLagNeitherGoNorSupersedeOthers() throws IOException {
+        Log log = new Log();
+        var bounds = new KeyCompaction.Bounds(1 << 20, 100, directory);
+        Record record = Record.newBuilder().setKey(ByteString.copyFromUtf8("k")).build();
+        log.apply(new Command.Configure(0, "log", 1, false, Map.of(Setting.MIN_COMPACTION_LAG_MS, 100L)));
+        log.append(List.of(record, record), 0);
+        log.now += 100;
+        log.append(List.of(record, record), 0);
+        log.now += 99;
+
+        log.compact(bounds, 10);
+        assertThat(log.read(0, 1000, null)).containsExactly(1L, 2L, 3L);
+        assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+
+        assertThat(log.index.dueToBeCompacted(++log.now)).containsExactly(1L);
+        log.compact(bounds, 10);
+        assertThat(log.read(0, 1000, null)).containsExactly(3L);
+    }
 }

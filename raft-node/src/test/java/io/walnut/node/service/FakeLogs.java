@@ -362,6 +362,16 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     }
 
     @Override
+    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
+        return Optional.of(fromOffset);
+    }
+
+    @Override
+    public Optional<Long> highestRecordTime(long logId, long toOffset) {
+        return Optional.of(Long.MIN_VALUE);
+    }
+
+    @Override
     public int stateVersion() {
         return LogIndex.VERSION;
     }

@@ -10,9 +10,25 @@ package io.walnut.wal.logs;
  * @param bytes length of the batch as its writer encoded it, or 0 if it was loaded from an image of version 1, which lacks
  *     the length
  */
-public record BatchLocation(long lsn, int slot, long baseOffset, int count, long timestampMs, int bytes) {
+public record BatchLocation(
+        long lsn, int slot, long baseOffset, int count, long timestampMs, int bytes, RecordTimes recordTimes) {
+    /** Creates the location of a batch whose record times are unknown. */
+    public BatchLocation(long lsn, int slot, long baseOffset, int count, long timestampMs, int bytes) {
+        this(lsn, slot, baseOffset, count, timestampMs, bytes, RecordTimes.UNKNOWN);
+    }
+
     /** Returns the offset after the last record. */
     public long endOffset() {
         return baseOffset + count;
+    }
+
+    /** Returns the slot, with the flags of the record times in its lowest bits. */
+    long slotAndFlags() {
+        return ((long) slot << RecordTimes.FLAG_BITS) | recordTimes.flags();
+    }
+
+    /** Returns the highest record time as chunks and images store it: relative to the append, which it is usually close to. */
+    long storedRecordTime() {
+        return Varint.zigzag(recordTimes.highestMs() - timestampMs);
     }
 }

@@ -8,7 +8,8 @@ import java.util.function.Predicate;
  *
  * <pre>
  *  chunk   base offset | base LSN | base timestamp | batch ...
- *  batch   count | LSN - previous LSN | slot | timestamp - previous timestamp | bytes
+ *  batch   count | LSN - previous LSN | 4 * slot + flags of {@link RecordTimes} | timestamp - previous timestamp | bytes
+ *          | if flagged: highest record time - timestamp, zigzag
  *  gap     0 | number of offsets                    in front of a batch, where a compaction has removed whole batches
  * </pre>
  */
@@ -26,6 +27,8 @@ final class Chunk {
     int slot;
     int count;
     int bytes;
+    long highestRecordMs;
+    private int timeFlags;
 
     /** Starts in front of the first batch, where {@link #first} already has its keys. */
     Chunk(byte[] source, int from, int to) {
@@ -49,11 +52,25 @@ final class Chunk {
             count = (int) values.next();
         }
         lsn += values.next();
-        slot = (int) values.next();
+        long slotAndFlags = values.next();
+        slot = (int) (slotAndFlags >>> RecordTimes.FLAG_BITS);
+        timeFlags = (int) slotAndFlags & (RecordTimes.OWN | RecordTimes.APPENDED);
         timestampMs += values.next();
         bytes = (int) values.next();
+        highestRecordMs = (timeFlags & RecordTimes.OWN) != 0
+                ? timestampMs + Varint.unzigzag(values.next())
+                : RecordTimes.impliedMs(usesAppendTime());
         endOffset += count;
         return true;
+    }
+
+    private boolean usesAppendTime() {
+        return (timeFlags & RecordTimes.APPENDED) != 0;
+    }
+
+    /** Returns the stored time of the records that carry no time, or {@link Long#MIN_VALUE} if there are none. */
+    long usedAppendMs() {
+        return usesAppendTime() ? timestampMs : Long.MIN_VALUE;
     }
 
     long baseOffset() {
@@ -85,7 +102,8 @@ final class Chunk {
     }
 
     BatchLocation batch() {
-        return new BatchLocation(lsn, slot, baseOffset(), count, timestampMs, bytes);
+        return new BatchLocation(
+                lsn, slot, baseOffset(), count, timestampMs, bytes, RecordTimes.of(timeFlags, highestRecordMs));
     }
 
     /** Returns the length of a chunk with only this batch. */
@@ -102,9 +120,10 @@ final class Chunk {
         return (gap == 0 ? 0 : 1 + Varint.size(gap))
                 + Varint.size(batch.count())
                 + Varint.size(batch.lsn() - lsn)
-                + Varint.size(batch.slot())
+                + Varint.size(batch.slotAndFlags())
                 + Varint.size(batch.timestampMs() - timestampMs)
-                + Varint.size(batch.bytes());
+                + Varint.size(batch.bytes())
+                + (batch.recordTimes().storesHighest() ? Varint.size(batch.storedRecordTime()) : 0);
     }
 
     /** Begins a chunk at the start of an array, and returns its length. */
@@ -123,8 +142,9 @@ final class Chunk {
         }
         at = Varint.put(target, at, batch.count());
         at = Varint.put(target, at, batch.lsn() - lsn);
-        at = Varint.put(target, at, batch.slot());
+        at = Varint.put(target, at, batch.slotAndFlags());
         at = Varint.put(target, at, batch.timestampMs() - timestampMs);
-        return Varint.put(target, at, batch.bytes());
+        at = Varint.put(target, at, batch.bytes());
+        return batch.recordTimes().storesHighest() ? Varint.put(target, at, batch.storedRecordTime()) : at;
     }
 }

@@ -35,7 +35,8 @@ import org.jspecify.annotations.Nullable;
  *            | if attributes are flagged: compaction lag ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
- *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one
+ *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
+ *            In version 4, the slot has the flags of the record times, and the highest one may follow, as in a {@link Chunk}
  *  filed     first LSN v | last LSN v | first timestamp v | bytes v
  *  producer  id i64 | epoch i32 | next sequence v | opened v | ended v | (epoch i32 | records + 1 v) ...
  *            | window v | (sequence v | count v | offset v | timestamp v) ...
@@ -204,7 +205,7 @@ final class Image {
             log.eachInHeap(chunk -> {
                 BatchLocation batch = chunk.batch();
                 try {
-                    write(out, batch, before[0]);
+                    write(out, batch, before[0], version);
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
@@ -338,13 +339,17 @@ final class Image {
         }
     }
 
-    private static void write(DataOutputStream out, BatchLocation batch, BatchLocation before) throws IOException {
+    private static void write(DataOutputStream out, BatchLocation batch, BatchLocation before, int version)
+            throws IOException {
         putVarint(out, batch.lsn() - before.lsn());
-        putVarint(out, batch.slot());
+        putVarint(out, version > 3 ? batch.slotAndFlags() : batch.slot());
         putVarint(out, batch.baseOffset() - before.baseOffset());
         putVarint(out, batch.count());
         putVarint(out, batch.timestampMs() - before.timestampMs());
         putVarint(out, batch.bytes());
+        if (batch.recordTimes().storesHighest()) {
+            putVarint(out, batch.storedRecordTime());
+        }
     }
 
     private static void write(DataOutputStream out, ProducerState producer, int version) throws IOException {

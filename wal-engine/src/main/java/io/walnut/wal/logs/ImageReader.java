@@ -294,13 +294,7 @@ final class ImageReader {
         long count = in.varint();
         BatchLocation before = NO_BATCH;
         for (long i = 0; i < count; i++) {
-            BatchLocation batch = new BatchLocation(
-                    before.lsn() + in.varint(),
-                    (int) in.varint(),
-                    before.baseOffset() + in.varint(),
-                    (int) in.varint(),
-                    before.timestampMs() + in.varint(),
-                    version == 1 ? 0 : (int) in.varint());
+            BatchLocation batch = readBatch(in, version, before);
             if (batch.count() < 1
                     || batch.slot() < 0
                     || batch.bytes() < 0
@@ -313,6 +307,25 @@ final class ImageReader {
             log.add(batch);
             before = batch;
         }
+    }
+
+    private static BatchLocation readBatch(ImageInput in, int version, BatchLocation before)
+            throws IOException, MalformedException {
+        long lsn = before.lsn() + in.varint();
+        long slotAndFlags = version > 3 ? in.varint() : in.varint() << RecordTimes.FLAG_BITS;
+        long baseOffset = before.baseOffset() + in.varint();
+        int count = (int) in.varint();
+        long timestampMs = before.timestampMs() + in.varint();
+        int bytes = version == 1 ? 0 : (int) in.varint();
+        long highestMs = (slotAndFlags & RecordTimes.OWN) != 0 ? timestampMs + Varint.unzigzag(in.varint()) : 0;
+        return new BatchLocation(
+                lsn,
+                (int) (slotAndFlags >>> RecordTimes.FLAG_BITS),
+                baseOffset,
+                count,
+                timestampMs,
+                bytes,
+                RecordTimes.of(slotAndFlags, highestMs));
     }
 
     /** Decodes what {@link Image#pack} has encoded. */

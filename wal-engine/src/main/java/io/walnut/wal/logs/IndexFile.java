@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  block   crc32c u32 | version u8 = 1 | level u8, plus 128 in the root | end of the content u16 | content | zeros
  *  level 0 (log id - previous log id in the block v | length v | {@link Chunk}) ...
- *  above   (log id i64 | offset i64 | LSN i64 | timestamp i64 | block number i32) ...     the first batch below each child
+ *  above   (log id i64 | offset i64 | LSN i64 | timestamp i64 | record time i64 | append time i64 | block number i32) ...
+ *          the keys of the first batch below each child, and the two highest times of a {@link RecordTimeSearch}
  * </pre>
  *
  * The checksum covers the id of the file (i64), the number of the block (i32) and the rest of the block, so a block of another file
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 final class IndexFile {
     static final int BLOCK_BYTES = 4096;
     static final int HEADER_BYTES = 8;
-    static final int CHILD_BYTES = 4 * Long.BYTES + Integer.BYTES;
+    static final int CHILD_BYTES = 6 * Long.BYTES + Integer.BYTES;
     static final String COPY_SUFFIX = ".copy";
 
     private static final int VERSION = 1;

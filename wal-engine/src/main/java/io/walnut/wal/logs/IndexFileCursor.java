@@ -6,6 +6,7 @@ import static io.walnut.wal.logs.IndexFile.HEADER_BYTES;
 
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,6 +120,18 @@ final class IndexFileCursor {
         logId = logBeforeStop;
     }
 
+    /** Passes on the batches that a leaf has of a log. Returns false as soon as the visitor does. The next call must be a search. */
+    boolean visitLeaf(byte[] block, int number, long log, Predicate<Chunk> visitor) {
+        enter(block, number);
+        while (nextChunk < leafEnd) {
+            int start = readChunkHeader();
+            if (logId == log && !new Chunk(leaf, start, nextChunk).visit(SearchKey.OFFSET, 0, visitor)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
     /** Moves past the next chunk, and returns its position. */
     private int readChunkHeader() {
         var header = new Varint.Reader(leaf, nextChunk, leafEnd);
@@ -164,7 +177,7 @@ final class IndexFileCursor {
         chunk = null;
     }
 
-    private byte[] root() {
+    byte[] root() {
         byte[] root = file.root;
         if (root == null) {
             root = new byte[BLOCK_BYTES];

@@ -38,6 +38,15 @@ final class IndexFileWriter implements Closeable {
         final byte[] bytes = new byte[BLOCK_BYTES];
         final long[] keys = new long[4];
         int end = HEADER_BYTES;
+
+        // The highest values of any batch below the block.
+        long recordMs = Long.MIN_VALUE;
+        long appendMs = Long.MIN_VALUE;
+
+        void include(long highestRecordMs, long usedAppendMs) {
+            recordMs = Math.max(recordMs, highestRecordMs);
+            appendMs = Math.max(appendMs, usedAppendMs);
+        }
     }
 
     IndexFileWriter(IndexDirectory directory, long fromLsn, long toLsn) throws IOException {
@@ -89,6 +98,9 @@ final class IndexFileWriter implements Closeable {
                 leaf.keys[IndexFileCursor.column(key)] = first.first(key);
             }
         }
+        for (Chunk batch = new Chunk(chunk, 0, chunkBytes); batch.next(); ) {
+            leaf.include(batch.highestRecordMs, batch.usedAppendMs());
+        }
         int at = Varint.put(leaf.bytes, Varint.put(leaf.bytes, leaf.end, logId - logIdInLeaf), chunkBytes);
         System.arraycopy(chunk, 0, leaf.bytes, at, chunkBytes);
         leaf.end = at + chunkBytes;
@@ -106,13 +118,17 @@ final class IndexFileWriter implements Closeable {
         if (parent.end + CHILD_BYTES > BLOCK_BYTES) {
             closeBlock(level + 1);
         }
-        long[] keys = levels.get(level).keys;
+        Block closed = levels.get(level);
+        long[] keys = closed.keys;
         if (parent.end == HEADER_BYTES) {
             System.arraycopy(keys, 0, parent.keys, 0, keys.length);
         }
         ByteBuffer child = ByteBuffer.wrap(parent.bytes, parent.end, CHILD_BYTES);
         Arrays.stream(keys).forEach(child::putLong);
-        child.putInt(number);
+        child.putLong(closed.recordMs).putLong(closed.appendMs).putInt(number);
+        parent.include(closed.recordMs, closed.appendMs);
+        closed.recordMs = Long.MIN_VALUE;
+        closed.appendMs = Long.MIN_VALUE;
         parent.end += CHILD_BYTES;
     }
 

@@ -17,6 +17,7 @@ import java.util.zip.CRC32C;
  *  position  log id i64 | LSN i64 | offset i64
  *  page      crc32c u32 of the rest | last LSN i64 | position | batch ...
  *  batch     log id i64 | LSN i64 | slot i32 | base offset i64 | count i32 | timestamp i64 | bytes i32
+ *            | highest record time i64 | uses append time u8
  * </pre>
  *
  * @param next where the next page begins, or {@link Position#END}
@@ -30,7 +31,7 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
 
     private static final int POSITION_BYTES = 3 * Long.BYTES;
     private static final int HEADER_BYTES = Integer.BYTES + Long.BYTES + POSITION_BYTES;
-    private static final int ENTRY_BYTES = 4 * Long.BYTES + 3 * Integer.BYTES;
+    private static final int ENTRY_BYTES = 5 * Long.BYTES + 3 * Integer.BYTES + 1;
 
     /** A batch of a log. */
     public record Entry(long logId, BatchLocation batch) {}
@@ -130,7 +131,9 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
                     .putLong(batch.baseOffset())
                     .putInt(batch.count())
                     .putLong(batch.timestampMs())
-                    .putInt(batch.bytes());
+                    .putInt(batch.bytes())
+                    .putLong(batch.recordTimes().highestMs())
+                    .put((byte) (batch.recordTimes().usesAppendTime() ? 1 : 0));
         }
         return target.flip().putInt(0, checksum(target));
     }
@@ -155,7 +158,8 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
                             source.getLong(),
                             source.getInt(),
                             source.getLong(),
-                            source.getInt())));
+                            source.getInt(),
+                            new RecordTimes(source.getLong(), source.get() != 0))));
         }
         return new IndexPage(entries, next, lastLsn);
     }

@@ -558,6 +558,23 @@ public final class LogIndex {
         return read(logId, log -> log.offsetAt(rewinds.stored(timestampMs)));
     }
 
+    /**
+     * Skips the batches whose records all have a time below {@code timeMs}, and returns the first remaining offset from {@code fromOffset}
+     * on, or {@code toOffset} if there is none below that. The caller must read the batch there, because its {@link RecordTimes} may be
+     * unknown, or come from a record that was removed. Empty if the log does not exist.
+     */
+    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
+        return read(logId, log -> new RecordTimeSearch(log, rewinds, fromOffset, toOffset).first(timeMs));
+    }
+
+    /**
+     * Returns the highest known record time of the live batches below an offset, or {@link Long#MIN_VALUE}. The record with that time may
+     * have been removed. Empty if the log does not exist.
+     */
+    public Optional<Long> highestRecordTime(long logId, long toOffset) {
+        return read(logId, log -> new RecordTimeSearch(log, rewinds, 0, toOffset).highest());
+    }
+
     /** A log, some of its batches and its compacted ranges, all at the same moment. */
     public record Span(LogInfo log, List<BatchLocation> batches, Compaction compaction) {}
 

@@ -178,7 +178,7 @@ final class LogState extends BatchIndex {
         }
         long offset = endOffset();
         int bytes = item.bytes().remaining();
-        add(new BatchLocation(lsn, slot, offset, item.count(), timestampMs, bytes));
+        add(new BatchLocation(lsn, slot, offset, item.count(), timestampMs, bytes, item.recordTimes()));
         if (item.producerId() != 0) {
             Objects.requireNonNull(producers, "not unpacked").remember(item, offset, timestampMs);
         }

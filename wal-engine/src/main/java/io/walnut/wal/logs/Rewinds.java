@@ -133,7 +133,8 @@ record Rewinds(List<Step> steps) {
                         batch.baseOffset(),
                         batch.count(),
                         visible(batch.timestampMs()),
-                        batch.bytes());
+                        batch.bytes(),
+                        batch.recordTimes());
     }
 
     TransactionInfo visible(TransactionInfo known) {

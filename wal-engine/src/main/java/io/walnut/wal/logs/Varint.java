@@ -9,6 +9,15 @@ final class Varint {
         return Math.max(1, (70 - Long.numberOfLeadingZeros(value)) / 7);
     }
 
+    /** Maps 0, -1, 1, -2, ... to 0, 1, 2, 3, ..., so that small negative values are short, too. */
+    static long zigzag(long value) {
+        return (value << 1) ^ (value >> 63);
+    }
+
+    static long unzigzag(long encoded) {
+        return (encoded >>> 1) ^ -(encoded & 1);
+    }
+
     /** Writes a value at {@code at} and returns the position after it. The array must have room. */
     static int put(byte[] target, int at, long value) {
         int next = at;

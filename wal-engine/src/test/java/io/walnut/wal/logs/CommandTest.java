@@ -13,6 +13,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class CommandTest {
@@ -21,6 +22,39 @@ class CommandTest {
             List.of(
                     new AppendItem(1, 0, 0, 0, 1, 0x11223344, ByteBuffer.wrap(new byte[] {1})),
                     new AppendItem(2, 0xABCDEFL, 3, 4, 5, -1, ByteBuffer.wrap(new byte[] {7, 8, 9}))));
+    private static final ProducerEpoch PRODUCER = new ProducerEpoch(7, 2);
+    private static final LogSeries SERIES = new LogSeries("t", 1, 2);
+    private static final AppendItem TIMED =
+            new AppendItem(1, 7, 2, 0, 1, 3, ByteBuffer.wrap(new byte[] {9}), 4, 5, true, new RecordTimes(6, true));
+    private static final String ITEM_HEX =
+            "0100000000000000 0700000000000000 02000000 0000000000000000 01000000 03000000 01000000 09";
+
+    /** The commands for series, transactions and record times, by their bytes. */
+    static final Map<String, Command> KINDS_FROM_22 = new TreeMap<>(Map.of(
+            "0116 0500000000000000 010074 02000000 01 0b0900000000000000 010078",
+            new Command.CreateSeries(5, "t", 2, Map.of(Setting.MIN_COMPACTION_LAG_MS, 9L), "x"),
+            "0117 0500000000000000 0100000000000000 02000000 010074 03000000",
+            new Command.GrowSeries(5, SERIES, 3),
+            "0118 0100000000000000 02000000 010074 00 01 010078",
+            new Command.ConfigureSeries(SERIES, Map.of(), "x"),
+            "0119 0100000000000000 02000000 010074",
+            new Command.DeleteSeries(SERIES),
+            "011a 0500000000000000 00 01000000 0f 0600000000000000 0400000000000000 0500000000000000" + ITEM_HEX,
+            new Command.Append(5, List.of(TIMED)),
+            "011b 0500000000000000 01000000 01" + ITEM_HEX + "00000000",
+            new Command.Transaction(
+                    5,
+                    List.of(new AppendItem(1, 7, 2, 0, 1, 3, TIMED.bytes()).withRecordTimes(RecordTimes.APPEND_TIME)),
+                    List.of()),
+            "011c 0500000000000000 010074 09000000 0800000000000000 01 0700000000000000 02000000",
+            new Command.InitTransactions(5, "t", 9, 8, PRODUCER),
+            "011d 0500000000000000 010074 0700000000000000 02000000 01000000 0100000000000000",
+            new Command.JoinTransaction(5, "t", PRODUCER, List.of(1L)),
+            "011e 0500000000000000 010074 0700000000000000 02000000 01",
+            new Command.EndTransaction(5, "t", PRODUCER, true),
+            "011f 0500000000000000 0900000000000000 01000000 0700000000000000",
+            new Command.ExpireTransactions(5, 9, List.of(7L))));
+
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),
             new Command.Seal("a/b", Command.ANY_LOG),
@@ -55,6 +89,16 @@ class CommandTest {
     void everyCommandComesBackAsItWas() throws Exception {
         for (Command command : ALL) {
             assertThat(Command.decode(command.encode())).isEqualTo(command);
+        }
+    }
+
+    @Test
+    void theKindsFrom22HaveTheBytesOfTheFormatAndNeedVersion3() throws Exception {
+        for (Map.Entry<String, Command> each : KINDS_FROM_22.entrySet()) {
+            Command command = each.getValue();
+            assertThat(hex(command)).isEqualTo(each.getKey().replace(" ", ""));
+            assertThat(Command.decode(command.encode())).isEqualTo(command);
+            assertThat(command.stateVersion()).isEqualTo(3);
         }
     }
 

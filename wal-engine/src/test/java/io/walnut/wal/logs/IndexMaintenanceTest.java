@@ -521,7 +521,7 @@ class IndexMaintenanceTest {
         assertThat(name).matches("0{20}-0{19}5-[0-9a-f]{16}\\.batches");
         assertThat(HexFormat.of().formatHex(file, 4, file.length))
                 .isEqualTo("01" + "80" + "0026"
-                        + "01" + "12" + "000307" + "0300010005" + "0100020005" + "0201000205"
+                        + "01" + "12" + "000307" + "0300040005" + "0100080005" + "0201000205"
                         + "01" + "08" + "000307" + "0100000005"
                         + "00".repeat(IndexFile.BLOCK_BYTES - 0x26));
         var crc = new CRC32C();

@@ -7,6 +7,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Tag;
@@ -27,7 +28,8 @@ class LogsFuzzTest {
                             new AppendItem(1, 9, 3, 0, 2, -1, ByteBuffer.wrap(new byte[] {7, 8, 9})))));
 
     static Stream<byte[]> commands() {
-        return COMMANDS.stream().map(command -> command.encode().array());
+        return Stream.concat(COMMANDS.stream(), CommandTest.KINDS_FROM_22.values().stream())
+                .map(command -> command.encode().array());
     }
 
     @MethodSource("commands")
@@ -36,6 +38,10 @@ class LogsFuzzTest {
         LogIndex index = new LogIndex();
         index.apply(1, new Command.Create(5, "a/b").encode());
         index.apply(2, ByteBuffer.wrap(input)); // never throws
+        LogIndex newest = withOpenTransaction();
+        newest.apply(100, ByteBuffer.wrap(input));
+        byte[] saved = image(newest);
+        same(ByteBuffer.wrap(saved), ByteBuffer.wrap(image(LogIndex.load(new ByteArrayInputStream(saved)))));
         try {
             Command read = Command.decode(ByteBuffer.wrap(input));
             same(read, Command.decode(read.encode()));
@@ -44,9 +50,30 @@ class LogsFuzzTest {
         }
     }
 
+    /** Returns a state in which the examples of {@link CommandTest} find their series and their producer. */
+    private static LogIndex withOpenTransaction() {
+        Command init = new Command.InitTransactions(5, "t", 9, 7, null);
+        AppendItem item = new AppendItem(1, 7, 2, 0, 4, 0, ByteBuffer.allocate(1))
+                .inTransaction()
+                .withRecordTimes(new RecordTimes(3, true));
+        LogIndex index = new LogIndex();
+        for (Command command : List.of(
+                new Command.Upgrade(3),
+                new Command.CreateSeries(5, "t", 2, Map.of(), "x"),
+                init,
+                init,
+                init,
+                new Command.JoinTransaction(5, "t", new ProducerEpoch(7, 2), List.of(1L, 2L)),
+                new Command.Append(5, List.of(item)))) {
+            index.apply(index.nextLsn(), command.encode());
+        }
+        return index;
+    }
+
     static Stream<byte[]> results() {
         return Stream.of(
                         new Result.Done(new LogInfo(1, "a", 2, 3, true, 4, 5)),
+                        new Result.Initialized(new ProducerEpoch(7, 2)),
                         new Result.Rejected(new Result.Rejection(Reason.FENCED, "why", 1, 2, 3)),
                         new Result.Appends(List.of(
                                 new Result.Appended(1, 2, 3, true),
@@ -74,7 +101,7 @@ class LogsFuzzTest {
                 index.apply(lsn++, command.encode());
             }
         }
-        return Stream.of(empty, image(index));
+        return Stream.of(empty, image(index), image(withOpenTransaction()));
     }
 
     private static byte[] image(LogIndex index) throws Exception {

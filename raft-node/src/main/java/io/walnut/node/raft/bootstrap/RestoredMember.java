@@ -11,13 +11,19 @@ import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalRecord;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.TransactionInfo;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.server.storage.StorageImplUtils;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.SizeInBytes;
 
 /**
@@ -60,8 +66,9 @@ public final class RestoredMember implements AutoCloseable {
         }
     }
 
-    /** Adds the new members, a snapshot and the term. Durable on return. */
+    /** Aborts the open transactions, and adds the new members, a snapshot and the term. Durable on return. */
     public void finish() throws IOException {
+        abortOpenTransactions();
         Promotion.appendMembers(wal, member);
         long term = EntryTag.term(wal.tag(index()));
         SnapshotStore snapshots = new SnapshotStore(group);
@@ -74,6 +81,25 @@ public final class RestoredMember implements AutoCloseable {
                     .persist(RaftStorageMetadata.valueOf(term, RaftPeerId.valueOf("")));
         }
         PromotionMark.write(group, index());
+    }
+
+    /** Their producers have gone on since the backup, and could otherwise commit the part that it happens to contain. */
+    private void abortOpenTransactions() throws IOException {
+        for (TransactionInfo known : state.index().transactions()) {
+            if (known.status() == TransactionInfo.Status.OPEN) {
+                Command fence = new Command.InitTransactions(
+                        0, known.id(), known.timeoutMs(), known.producer().producerId(), null);
+                // An entry of its own, because a later restore may replay the log across this point.
+                LogEntryProto entry = LogEntryProto.newBuilder()
+                        .setTerm(EntryTag.term(wal.tag(index())))
+                        .setIndex(wal.endLsn())
+                        .setStateMachineLogEntry(
+                                StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFrom(fence.encode())))
+                        .build();
+                long lsn = wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
+                ByteBuffer _ = state.apply(lsn, fence.encode());
+            }
+        }
     }
 
     @Override

@@ -72,10 +72,12 @@ public final class FreeSpaceGuard {
             case Command.CreateSeries _, Command.GrowSeries _, Command.JoinTransaction _ -> false;
             case Command.Lease lease when lease.durationMs() == 0 -> true;
             case Command.OpenProducer producer when producer.remove() -> true;
-            default -> {
-                long bytes = (long) command.encode().remaining() + ENTRY_PADDING_BYTES;
-                yield reserveUsedBytes.addAndGet(bytes) <= reserveBytes;
-            }
+            default -> takeFromReserve(command.encode().remaining());
         };
+    }
+
+    /** Counts an entry against the reserve for full disks, and returns whether it fits. */
+    boolean takeFromReserve(long bytes) {
+        return reserveUsedBytes.addAndGet(bytes + ENTRY_PADDING_BYTES) <= reserveBytes;
     }
 }

@@ -13,6 +13,7 @@ import io.walnut.node.service.LogLeader;
 import io.walnut.node.service.LogReplica;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.ServiceOperation;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogInfo;
@@ -92,7 +93,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     @Override
     public CompletableFuture<AppendReceipt> append(AppendItem batch, long deadlineNanos, Runnable admitted) {
         try {
-            freeSpace.check();
+            checkSpace(batch);
             heap.check(batch);
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
@@ -113,6 +114,20 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
                 throw new CompletionException(e);
             }
         });
+    }
+
+    /** Internal logs hold the progress of Kafka's consumers, so they share the reserve with cursors. */
+    private void checkSpace(AppendItem batch) throws ServiceException {
+        try {
+            freeSpace.check();
+        } catch (ServiceException full) {
+            boolean internal = replica.find(batch.logId())
+                    .filter(log -> log.name().startsWith(ServiceOperation.INTERNAL_PREFIX))
+                    .isPresent();
+            if (!internal || !freeSpace.takeFromReserve(batch.bytes().remaining())) {
+                throw full;
+            }
+        }
     }
 
     @Override

@@ -80,6 +80,16 @@ public final class GroupReplica implements LogReplica {
     }
 
     @Override
+    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
+        return pages.index().skipToRecordTime(logId, fromOffset, toOffset, timeMs);
+    }
+
+    @Override
+    public Optional<Long> highestRecordTime(long logId, long toOffset) {
+        return pages.index().highestRecordTime(logId, toOffset);
+    }
+
+    @Override
     public List<LogInfo> list(String prefix, String after, int limit) {
         return view.list(prefix, after, limit);
     }

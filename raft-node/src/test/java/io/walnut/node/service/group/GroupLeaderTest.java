@@ -21,6 +21,7 @@ import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -183,6 +184,17 @@ class GroupLeaderTest {
         leader.apply(move(id, 3)).join();
         leader.freeSpace().groupFull("the disks are full again");
         assertThat(leader.apply(lease).join()).isInstanceOf(Result.Leased.class);
+    }
+
+    @Test
+    void internalLogsUseTheReserveWhileTheDisksAreFull() {
+        long id = leader.create("_kafka/groups", Map.of(), false).join().log().id();
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+        var item = new AppendItem(id, 0, 0, 0, 1, 0, ByteBuffer.allocate(1 << 20));
+        leader.freeSpace().groupFull("the disks are full");
+
+        assertThat(leader.append(item, deadline, () -> {}).join().nextOffset()).isEqualTo(1);
+        assertThatThrownBy(leader.append(item, deadline, () -> {})::join).hasRootCauseMessage("the disks are full");
     }
 
     private static Command move(long logId, long offset) {

@@ -26,8 +26,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.common.InvalidRecordException;
 import org.apache.kafka.common.errors.ApiException;
+import org.apache.kafka.common.errors.InvalidPidMappingException;
 import org.apache.kafka.common.errors.InvalidRequiredAcksException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
+import org.apache.kafka.common.errors.TransactionalIdAuthorizationException;
 import org.apache.kafka.common.message.ProduceRequestData.PartitionProduceData;
 import org.apache.kafka.common.message.ProduceRequestData.TopicProduceData;
 import org.apache.kafka.common.message.ProduceResponseData;
@@ -123,6 +125,9 @@ public final class ProduceApi {
                     + " (max.message.bytes): send smaller batches, or raise the limit");
         }
         DefaultRecordBatch header = KafkaBatchReader.header(bytes);
+        if (header.isTransactional()) {
+            authorizeTransaction(request, header.producerId());
+        }
         NewBatch batch = new NewBatch(
                 log,
                 bytes,
@@ -145,6 +150,24 @@ public final class ProduceApi {
                     .setLogStartOffset(startOffset)
                     .setLogAppendTimeMs(settings.logAppendTime() ? receipt.timestampMs() : -1);
         });
+    }
+
+    private void authorizeTransaction(KafkaRequest<ProduceRequest> request, long producerId) throws ServiceException {
+        String id = request.body().transactionalId();
+        if (id == null) {
+            throw new TransactionalIdAuthorizationException(
+                    "the batch is transactional, but the request has no transactional id");
+        }
+        try {
+            service.transactions().authorizeBatch(request.call(), id, producerId);
+        } catch (ServiceException.Rejected e) {
+            throw new InvalidPidMappingException(e.getMessage());
+        } catch (ServiceException e) {
+            if (e.code() == ServiceException.Code.PERMISSION_DENIED) {
+                throw new TransactionalIdAuthorizationException(e.getMessage());
+            }
+            throw e;
+        }
     }
 
     /** Waits while a quota or the node is exhausted. After a refusal, later batches of the connection would overtake this one. */

@@ -1,0 +1,213 @@
+package io.walnut.wal.logs;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Result.Reason;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+/** Each test begins with an open transaction that has joined the empty log "a". */
+class TransactionTableTest {
+    private static final ProducerEpoch FIRST = new ProducerEpoch(7, 0);
+    private static final long DAY_MS = 86_400_000;
+
+    private final IndexWithFiles logs;
+
+    TransactionTableTest() throws IOException {
+        logs = new IndexWithFiles(1_000_000);
+        logs.apply(new Command.Create(0, "a"));
+        logs.apply(init("t", null));
+        logs.apply(join(5, FIRST));
+    }
+
+    private static Command init(String id, @Nullable ProducerEpoch expected) {
+        return new Command.InitTransactions(0, id, 100, 7, expected);
+    }
+
+    private static Command join(long timeMs, ProducerEpoch producer) {
+        return new Command.JoinTransaction(timeMs, "t", producer, List.of(1L));
+    }
+
+    private static Command end(boolean commit) {
+        return new Command.EndTransaction(0, "t", FIRST, commit);
+    }
+
+    private static AppendItem item(long producerId, int epoch, long sequence) {
+        return new AppendItem(1, producerId, epoch, sequence, 1, 0, ByteBuffer.allocate(1));
+    }
+
+    private @Nullable Reason append(AppendItem... items) {
+        return logs.refusal(new Command.Append(5, List.of(items)));
+    }
+
+    private LogInfo log() {
+        return logs.index.describe(1).orElseThrow();
+    }
+
+    @Test
+    void aRepeatedRequestForTheNextEpochSucceedsUntilAnotherInstanceStarts() throws Exception {
+        var second = new ProducerEpoch(7, 1);
+        assertThat(logs.apply(init("t", FIRST))).isEqualTo(new Result.Initialized(second));
+        logs.apply(join(5, second));
+        logs.restart();
+        assertThat(logs.apply(init("t", FIRST))).isEqualTo(new Result.Initialized(second));
+        assertThat(logs.index.openTransactions(1)).hasSize(1);
+
+        logs.apply(init("t", null));
+        assertThat(logs.refusal(init("t", FIRST))).isEqualTo(Reason.FENCED);
+        assertThat(logs.refusal(init("t", second))).isEqualTo(Reason.FENCED);
+    }
+
+    @Test
+    void anIdGetsAnUnusedProducerIdAfterItsLastEpoch() {
+        assertThat(logs.apply(init("other", null))).isEqualTo(new Result.Initialized(new ProducerEpoch(8, 0)));
+        for (int epoch = 0; epoch < ProducerEpoch.MAX_EPOCH; epoch++) {
+            logs.apply(init("t", null));
+        }
+        var last = new ProducerEpoch(7, ProducerEpoch.MAX_EPOCH);
+
+        assertThat(logs.apply(init("t", last))).isEqualTo(new Result.Initialized(new ProducerEpoch(9, 0)));
+        assertThat(logs.refusal(join(5, last))).isEqualTo(Reason.UNKNOWN_TRANSACTION);
+        assertThat(append(item(7, last.epoch(), 0).inTransaction())).isEqualTo(Reason.UNKNOWN_TRANSACTION);
+    }
+
+    @Test
+    void aLateTimeoutSparesTheNextTransaction() {
+        assertThat(logs.index.transactionExpiry(104, DAY_MS, 10)).isEmpty();
+        Command timeout = logs.index.transactionExpiry(105, DAY_MS, 10).getFirst();
+        logs.apply(end(true));
+        logs.apply(join(106, FIRST));
+        logs.apply(timeout);
+
+        assertThat(append(item(7, 0, 0).inTransaction())).isNull();
+    }
+
+    @Test
+    void aTransactionThatBeganWhileTheClockWasAheadStillTimesOut() {
+        logs.apply(end(true));
+        logs.apply(join(DAY_MS, FIRST));
+        logs.apply(new Command.Rewind(1000));
+
+        assertThat(logs.index.transaction("t").orElseThrow().sinceMs()).isEqualTo(1000);
+        assertThat(logs.index.transactionExpiry(1099, DAY_MS, 10)).isEmpty();
+        logs.index.transactionExpiry(1100, DAY_MS, 10).forEach(logs::apply);
+        assertThat(logs.refusal(end(true))).isEqualTo(Reason.FENCED);
+    }
+
+    @Test
+    void aProducerCannotAppendOutsideItsOpenTransaction() {
+        assertThat(append(item(7, 0, 0))).isEqualTo(Reason.TRANSACTION_STATE);
+    }
+
+    @Test
+    void retentionAndCompactionStopAtTheStableOffset() {
+        logs.apply(new Command.Configure(0, "a", 1, false, Map.of(Setting.MAX_AGE_MS, 1L, Setting.COMPACT_BY_KEY, 1L)));
+        append(item(0, 0, 0), item(7, 0, 0).inTransaction(), item(0, 0, 0));
+
+        logs.index.expiry(50, 10).forEach(logs::apply);
+        assertThat(log().startOffset()).isEqualTo(1);
+        assertThat(logs.index.expiry(50, 10)).isEmpty();
+        assertThat(logs.index.compactableEnd(1, 50)).isEqualTo(1);
+        assertThat(logs.index.dueToBeCompacted(50)).isEmpty();
+
+        logs.apply(end(true));
+        assertThat(logs.index.dueToBeCompacted(50)).containsExactly(1L);
+        logs.index.expiry(50, 10).forEach(logs::apply);
+        assertThat(log().startOffset()).isEqualTo(3);
+    }
+
+    @Test
+    void listenersLearnOfAnAbortAndItsBatches() {
+        append(item(7, 0, 0).inTransaction());
+        List<String> events = new ArrayList<>();
+        logs.index.addListener(new LogIndex.Listener() {
+            @Override
+            public void changed(long logId) {
+                events.add("changed " + logId);
+            }
+
+            @Override
+            public void removed(long lsn, int bytes) {
+                events.add("removed " + lsn);
+            }
+        });
+        logs.apply(end(false));
+
+        assertThat(events).containsExactly("removed 4", "changed 1");
+        assertThat(logs.index.neededLsn()).isEqualTo(LogIndex.NEEDS_NONE);
+    }
+
+    @Test
+    void forgettingProducersCannotDuplicateABatchOfAnOpenTransaction() {
+        AppendItem first = item(7, 0, 0).inTransaction();
+        append(first);
+        logs.apply(new Command.ForgetProducers(50, 1, List.of(1L)));
+        assertThat(append(first)).isNull();
+        assertThat(log().endOffset()).isEqualTo(1);
+
+        append(IntStream.range(0, Producers.MAX)
+                .mapToObj(i -> item(100L + i, 0, 0))
+                .toArray(AppendItem[]::new));
+        assertThat(append(first)).isEqualTo(Reason.OUT_OF_SEQUENCE);
+    }
+
+    @Test
+    void aFullHeapRefusesNewWorkButLetsTransactionsEnd() {
+        var full = new HeapLimit(1);
+
+        assertThat(full.refuses(logs.index, init("new", null))).contains(HeapUsage.Kind.TRANSACTIONS);
+        assertThat(full.refuses(logs.index, join(5, FIRST))).contains(HeapUsage.Kind.TRANSACTIONS);
+        assertThat(full.refuses(logs.index, init("t", null))).isEmpty();
+        assertThat(full.refuses(logs.index, end(false))).isEmpty();
+    }
+
+    @Test
+    void aFullTableRefusesNewIdsAndForgetsIdleOnesAfterAnHour() {
+        for (int i = 1; i < TransactionTable.MAX_IDS; i++) {
+            logs.apply(new Command.InitTransactions(0, "id-" + i, 100, 100L + i, null));
+        }
+        assertThat(logs.refusal(init("new", null))).isEqualTo(Reason.TRANSACTION_LIMIT);
+        assertThat(logs.refusal(init("t", null))).isNull();
+
+        logs.index.transactionExpiry(3_600_005, 7 * DAY_MS, 4096).forEach(logs::apply);
+        assertThat(logs.refusal(init("new", null))).isNull();
+    }
+
+    @Test
+    void aTransactionWithTooManyRangesCanStillEnd() {
+        for (int i = 0; i < LogTransactions.MAX_RANGES; i++) {
+            append(item(7, 0, i).inTransaction(), item(0, 0, 0));
+        }
+        assertThat(append(item(7, 0, LogTransactions.MAX_RANGES).inTransaction()))
+                .isEqualTo(Reason.TRANSACTION_LIMIT);
+
+        logs.apply(end(false));
+        assertThat(logs.index.batchesInHeap()).isEqualTo(LogTransactions.MAX_RANGES);
+    }
+
+    @Test
+    void theImageHasTheBytesOfTheFormat() throws Exception {
+        append(item(7, 0, 0).inTransaction().withRecordTimes(new RecordTimes(3, false)));
+        logs.apply(new Command.ConfigureSeries(new LogSeries("a", 1, 0), Map.of(), "x"));
+        byte[] image = LogIndexModelTest.save(logs.index);
+
+        String producer = "0000000000000007" + "00000000";
+        assertThat(HexFormat.of().formatHex(image, 0, image.length - 4))
+                .endsWith(
+                        "010001610005000130" // the log, up to its flags
+                                + "0104020001050103" // its batch
+                                + "02" + producer + "010000010001000500" // its producers
+                                + "00000178" // compaction lag and attributes
+                                + "01" + producer + "010001" // its open transactions
+                                + "01000174" + producer + "006401050101"); // the transactional ids
+    }
+}
