@@ -131,7 +131,7 @@ public final class SecureCluster implements AutoCloseable {
         return channel;
     }
 
-    SSLContext context(Path identity) throws Exception {
+    public SSLContext context(Path identity) throws Exception {
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(keys(identity), trust(), null);
         return context;

@@ -52,11 +52,12 @@ public final class ProduceApi {
 
     private final NodeService service;
     private final Topics topics;
-    private final ProduceErrors errors = new ProduceErrors();
+    private final ProduceErrors errors;
 
     public ProduceApi(NodeService service, Topics topics) {
         this.service = service;
         this.topics = topics;
+        this.errors = new ProduceErrors(service.catalog());
     }
 
     public void addTo(Apis apis) {

@@ -2,6 +2,7 @@ package io.walnut.node.kafka.produce;
 
 import com.google.common.cache.CacheBuilder;
 import io.walnut.node.kafka.wire.KafkaErrors;
+import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.ServiceException;
 import java.time.Duration;
@@ -28,8 +29,14 @@ final class ProduceErrors {
             .<BatchId, Boolean>build()
             .asMap());
 
+    private final LogCatalog catalog;
+
+    ProduceErrors(LogCatalog catalog) {
+        this.catalog = catalog;
+    }
+
     void report(NewBatch batch, ServiceException failure, PartitionProduceResponse response) {
-        response.setErrorCode(errorOf(failure).code()).setErrorMessage(failure.getMessage());
+        response.setErrorCode(errorOf(batch.log(), failure).code()).setErrorMessage(failure.getMessage());
         NewBatch.Stamp stamp = batch.producer();
         if (stamp == null) {
             return;
@@ -56,11 +63,18 @@ final class ProduceErrors {
         }
     }
 
-    private static Errors errorOf(ServiceException failure) {
+    private Errors errorOf(String log, ServiceException failure) {
         if (failure instanceof ServiceException.Rejected rejected) {
             return switch (rejected.reason) {
                 case UNKNOWN_TRANSACTION -> Errors.INVALID_PRODUCER_ID_MAPPING;
                 case TRANSACTION_STATE -> Errors.INVALID_TXN_STATE;
+                // Kafka's producers have no writer epoch, so a new producer epoch would not help.
+                case FENCED ->
+                    catalog.find(log)
+                                    .filter(found -> catalog.writerEpoch(found.id()) > 0)
+                                    .isPresent()
+                            ? Errors.POLICY_VIOLATION
+                            : Errors.INVALID_PRODUCER_EPOCH;
                 default -> KafkaErrors.of(failure);
             };
         }

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
+import org.apache.kafka.common.errors.UnsupportedCompressionTypeException;
 import org.apache.kafka.common.record.internal.CompressionType;
 import org.apache.kafka.common.record.internal.DefaultRecord;
 import org.apache.kafka.common.record.internal.DefaultRecordBatch;
@@ -88,6 +89,11 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
 
     private static ByteBuffer decompress(DefaultRecordBatch batch, ByteBuffer body, int maxBytes)
             throws IOException, ServiceException {
+        try {
+            NativeCodecs.load(batch.compressionType());
+        } catch (UnsupportedCompressionTypeException e) {
+            throw ServiceException.refused(String.valueOf(e.getMessage()));
+        }
         if (batch.compressionType() == CompressionType.SNAPPY) {
             checkSnappyBlocks(body, maxBytes);
         }

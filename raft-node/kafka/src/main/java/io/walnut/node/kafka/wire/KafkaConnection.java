@@ -22,7 +22,9 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.apache.kafka.common.errors.ApiException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.message.ApiVersionsRequestData;
+import org.apache.kafka.common.message.MetadataResponseData.MetadataResponseBroker;
 import org.apache.kafka.common.message.SaslAuthenticateResponseData;
 import org.apache.kafka.common.network.ClientInformation;
 import org.apache.kafka.common.network.ListenerName;
@@ -35,6 +37,7 @@ import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.ApiVersionsRequest;
 import org.apache.kafka.common.requests.MetadataRequest;
+import org.apache.kafka.common.requests.MetadataResponse;
 import org.apache.kafka.common.requests.RequestContext;
 import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.common.requests.ResponseHeader;
@@ -78,6 +81,9 @@ final class KafkaConnection {
     private final InetSocketAddress remote;
     private final boolean external;
 
+    /** A number that is higher for later connections. */
+    private final String id;
+
     /** The responses that may not have been sent yet, oldest first. */
     private final Deque<Transfer> responses = new ArrayDeque<>();
 
@@ -103,6 +109,7 @@ final class KafkaConnection {
         this.channel = channel;
         this.socket = socket;
         this.external = external;
+        this.id = Long.toString(port.acceptedConnections.incrementAndGet());
         this.remote = (InetSocketAddress) channel.remoteAddress();
         this.input = new SocketInput(socket, channel.eventLoop());
     }
@@ -264,13 +271,13 @@ final class KafkaConnection {
         ApiException failure;
         try {
             Caller caller = authentication.admit();
-            String connection = remote.toString();
+
             var call = new CallContext(
-                    name, caller, new Source(socket, connection, header.clientId()), OptionalLong.empty());
+                    name, caller, new Source(socket, remote.toString(), header.clientId()), OptionalLong.empty());
             SecurityProtocol protocol = port.usesTls ? SecurityProtocol.SSL : SecurityProtocol.PLAINTEXT;
             var context = new RequestContext(
                     header,
-                    connection,
+                    id,
                     remote.getAddress(),
                     new KafkaPrincipal(KafkaPrincipal.USER_TYPE, caller.who().toString()),
                     ListenerName.forSecurityProtocol(protocol),
@@ -293,6 +300,18 @@ final class KafkaConnection {
         // Neither a Produce with acks=0 nor a Metadata for all topics has a place for an error.
         if (response == null || (body instanceof MetadataRequest metadata && metadata.isAllTopics())) {
             throw new CloseConnectionException(String.valueOf(failure.getMessage()));
+        }
+        if (response instanceof MetadataResponse metadata
+                && !metadata.data().topics().isEmpty()
+                && failure instanceof TopicAuthorizationException
+                && channel.localAddress() instanceof InetSocketAddress local) {
+            // Clients ignore a response without brokers, and with it the error. A stranger learns of no other member.
+            metadata.data()
+                    .brokers()
+                    .add(new MetadataResponseBroker()
+                            .setNodeId(port.brokerId)
+                            .setHost(local.getHostString())
+                            .setPort(local.getPort()));
         }
         return ready(response);
     }

@@ -7,6 +7,7 @@ import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
+import io.walnut.node.config.BrokerIds;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.ConnectionGate;
@@ -14,6 +15,7 @@ import io.walnut.node.net.PortThreads;
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Listens on the Kafka port, and on the external one if it is configured. Both share their limits. Thread-safe. */
 public final class KafkaPort implements AutoCloseable {
@@ -22,6 +24,8 @@ public final class KafkaPort implements AutoCloseable {
     final MemoryBudget requestMemory;
     final MemoryBudget responseMemory;
     final boolean usesTls;
+    final int brokerId;
+    final AtomicLong acceptedConnections = new AtomicLong();
     final RateLimitedWarnings warnings = new RateLimitedWarnings(KafkaPort.class);
     private final ConnectionGate gate;
     private final PortThreads threads =
@@ -29,6 +33,7 @@ public final class KafkaPort implements AutoCloseable {
 
     private KafkaPort(NodeConfig config, Apis apis, AccessControl access, NodeMetrics metrics) {
         this.apis = apis;
+        this.brokerId = BrokerIds.of(config.nodeId());
         this.metrics = metrics;
         this.usesTls = access.usesTls();
         // Records exist in both encodings for a while, so they take about twice their budget.

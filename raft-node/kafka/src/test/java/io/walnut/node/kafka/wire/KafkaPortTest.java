@@ -1,22 +1,38 @@
 package io.walnut.node.kafka.wire;
 
+import static io.walnut.node.kafka.RawRequests.batch;
+import static io.walnut.node.kafka.RawRequests.fetch;
+import static io.walnut.node.kafka.RawRequests.produce;
+import static io.walnut.node.kafka.RawRequests.record;
+import static io.walnut.node.kafka.RawRequests.valuesOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
+import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import org.apache.kafka.common.message.ApiVersionsResponseData;
+import org.apache.kafka.common.message.FetchRequestData;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.ApiVersionsRequest;
 import org.apache.kafka.common.requests.ApiVersionsResponse;
+import org.apache.kafka.common.requests.FetchRequest;
+import org.apache.kafka.common.requests.RequestHeader;
+import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -54,6 +70,67 @@ class KafkaPortTest {
             assertThat(response.apiKeys().find(ApiKeys.API_VERSIONS.id).maxVersion())
                     .isEqualTo((short) 4);
             assertThat(versions(connection).data().errorCode()).isZero();
+        }
+    }
+
+    @Test
+    void aRequestWithTooManyFieldsIsRefused() throws Exception {
+        var request = new FetchRequestData().setTopics(Collections.nCopies(300_000, new FetchRequestData.FetchTopic()));
+        try (var connection = connect()) {
+            connection.send(new FetchRequest(request, (short) 12));
+            assertThat(connection.isClosedByNode()).isTrue();
+        }
+    }
+
+    @Test
+    void mutatedRequestsLeaveNoMemoryReserved() throws Exception {
+        long seed = Long.getLong("walnut.seed", System.nanoTime());
+        System.out.println("-Dwalnut.seed=" + seed);
+        Random random = new Random(seed);
+        cluster.walnut().createLog("mutated");
+        List<AbstractRequest> requests = List.of(
+                produce("mutated", 1, batch(record("k", "v"))), new FetchRequest(fetch("mutated", 0, 100), (short) 12));
+        for (int round = 0; round < 300; round++) {
+            AbstractRequest request = requests.get(round % 2);
+            byte[] frame = Utils.toArray(
+                    request.serializeWithHeader(new RequestHeader(request.apiKey(), request.version(), "", 1)));
+            frame[random.nextInt(2, frame.length)] = (byte) random.nextInt();
+            try (var connection = connect()) {
+                connection.sendFrame(frame);
+            }
+        }
+        try (var connection = connect()) {
+            assertThat(produce(connection, "mutated", batch(record("k", "v"))).errorCode())
+                    .isZero();
+            assertThat(valuesOf(fetch(connection, fetch("mutated", 0, 1 << 20))))
+                    .containsOnly("v");
+        }
+        LoopbackCluster.await(
+                "nothing is left",
+                () -> cluster.metric(1, "walnut_kafka_connections_open") == 0
+                        && cluster.metric(1, "walnut_kafka_held_bytes") == 0);
+    }
+
+    @Test
+    @Tag("full")
+    void clientsThatStallInLargeRequestsDoNotBlockOthers() throws Exception {
+        cluster.walnut().createLog("stalled");
+        List<RawConnection> stalled = new ArrayList<>();
+        try (var good = connect()) {
+            long budget = Runtime.getRuntime().maxMemory() / 16;
+            for (long bytes = 0; bytes <= budget; bytes += 16 << 20) {
+                stalled.add(connect());
+                stalled.getLast().sendBytes(HexFormat.of().parseHex("01000000" + "00000009"));
+            }
+            LoopbackCluster.await(
+                    "the budget is used up", () -> cluster.metric(1, "walnut_kafka_held_bytes") > budget - (16 << 20));
+            assertThat(versions(good).data().errorCode()).isZero();
+            assertThat(produce(good, "stalled", batch(record("k", "v"))).errorCode())
+                    .isZero();
+        } finally {
+            for (RawConnection connection : stalled) {
+                connection.close();
+            }
         }
     }
 

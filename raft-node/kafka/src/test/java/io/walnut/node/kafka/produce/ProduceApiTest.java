@@ -1,0 +1,191 @@
+package io.walnut.node.kafka.produce;
+
+import static io.walnut.node.kafka.RawRequests.batch;
+import static io.walnut.node.kafka.RawRequests.fetch;
+import static io.walnut.node.kafka.RawRequests.fetched;
+import static io.walnut.node.kafka.RawRequests.produce;
+import static io.walnut.node.kafka.RawRequests.produced;
+import static io.walnut.node.kafka.RawRequests.record;
+import static io.walnut.node.kafka.RawRequests.valuesOf;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.common.collect.Streams;
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.node.kafka.KafkaCluster;
+import io.walnut.node.kafka.RawConnection;
+import io.walnut.node.raft.LoopbackCluster;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.apache.kafka.common.compress.Compression;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.record.internal.CompressionType;
+import org.apache.kafka.common.record.internal.ControlRecordType;
+import org.apache.kafka.common.record.internal.EndTransactionMarker;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.SimpleRecord;
+import org.apache.kafka.common.requests.FetchRequest;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
+
+class ProduceApiTest {
+    private static KafkaCluster cluster;
+    private RawConnection node;
+    private final String topic = UUID.randomUUID().toString();
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new KafkaCluster(directory, 1, Map.of());
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    @BeforeEach
+    void connect() throws IOException {
+        node = new RawConnection(cluster.port(1, "kafka"));
+        cluster.walnut().createLog(topic);
+    }
+
+    @AfterEach
+    void disconnect() throws IOException {
+        node.close();
+    }
+
+    private static MemoryRecords stamped(int epoch, int sequence) {
+        return MemoryRecords.withIdempotentRecords(
+                Compression.NONE, 42, (short) epoch, sequence, record("k", epoch + "-" + sequence));
+    }
+
+    private Errors errorOf(MemoryRecords records) throws IOException {
+        return Errors.forCode(produce(node, topic, records).errorCode());
+    }
+
+    @Test
+    void pipelinedBatchesKeepTheirOrderAndALaterFetchSeesThem() throws Exception {
+        for (int i = 0; i < 200; i++) {
+            node.send(produce(topic, 1, stamped(0, i)));
+        }
+        node.send(new FetchRequest(fetch(topic, 0, 1 << 20), (short) 12));
+        for (int i = 0; i < 200; i++) {
+            assertThat(produced(node).baseOffset()).isEqualTo(i);
+        }
+        assertThat(valuesOf(fetched(node))).hasSize(200).endsWith("0-199");
+    }
+
+    @Test
+    void retriesGapsAndOldEpochsAppendNothing() throws Exception {
+        for (int sequence : List.of(0, 1, 0, 1)) {
+            assertThat(produce(node, topic, stamped(0, sequence)).baseOffset()).isEqualTo(sequence);
+        }
+        assertThat(errorOf(stamped(0, 3))).isEqualTo(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER);
+        assertThat(errorOf(stamped(1, 0))).isEqualTo(Errors.NONE);
+        assertThat(errorOf(stamped(0, 2))).isEqualTo(Errors.INVALID_PRODUCER_EPOCH);
+        assertThat(valuesOf(fetch(node, fetch(topic, 0, 1000)))).containsExactly("0-0", "0-1", "1-0");
+    }
+
+    @Test
+    void anUnknownProducerMustRetryBeforeItRenumbers() throws Exception {
+        for (long startOffset : List.of(-1L, 0L)) {
+            var response = produce(node, topic, stamped(0, 5));
+            assertThat(response.errorCode()).isEqualTo(Errors.UNKNOWN_PRODUCER_ID.code());
+            assertThat(response.logStartOffset()).isEqualTo(startOffset);
+        }
+    }
+
+    @Test
+    void aProducerWhoseFirstBatchFailedIsNotUnknown() throws Exception {
+        MemoryRecords damaged = stamped(0, 0);
+        damaged.buffer().put(damaged.sizeInBytes() - 2, (byte) 'x');
+        assertThat(errorOf(damaged)).isEqualTo(Errors.CORRUPT_MESSAGE);
+        assertThat(errorOf(stamped(0, 1))).isEqualTo(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "0, 0, 0",
+        "5, 9, 5",
+        "2147483647, 0, 2147483647",
+        "1, 2147483640, 2147483649",
+        "2147483640, 2147483650, 2147483640",
+        "3, 4294967290, 4294967299"
+    })
+    void sequencesContinueWhereKafkasWrap(int sent, long expected, long widened) {
+        assertThat(ProduceApi.widen(sent, expected)).isEqualTo(widened);
+    }
+
+    @Test
+    void batchesWithoutAcknowledgementAreAppendedAfterTheClientHasGone() throws Exception {
+        for (int i = 0; i < 300; i++) {
+            node.send(produce(topic, 0, batch(record("k", "x".repeat(1000)))));
+        }
+        node.close();
+        LoopbackCluster.await(
+                "all are appended", () -> cluster.walnut().describe(topic).endOffset() == 300);
+    }
+
+    @Test
+    void aFailureWithoutAcknowledgementClosesTheConnection() throws Exception {
+        node.send(produce("missing", 0, stamped(0, 0)));
+        assertThat(node.isClosedByNode()).isTrue();
+    }
+
+    @Test
+    void aQuotaDelaysBatchesInsteadOfRefusingThem() throws Exception {
+        cluster.walnut().alter(topic, LogSettings.UNCHANGED.withMaxBytesPerSecond(10_000));
+        long startNanos = System.nanoTime();
+        assertThat(errorOf(batch(record("k", "x".repeat(17_000))))).isEqualTo(Errors.NONE);
+        assertThat(errorOf(batch(record("k", "y")))).isEqualTo(Errors.NONE);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(Duration.ofMillis(600));
+    }
+
+    @Test
+    void refusalsHaveKafkasCodes() throws Exception {
+        assertThat(errorOf(batch(record("k", "x".repeat(1 << 20))))).isEqualTo(Errors.MESSAGE_TOO_LARGE);
+        assertThat(errorOf(MemoryRecords.EMPTY)).isEqualTo(Errors.INVALID_RECORD);
+        assertThat(errorOf(MemoryRecords.withEndTransactionMarker(
+                        1, (short) 0, new EndTransactionMarker(ControlRecordType.ABORT, 0))))
+                .isEqualTo(Errors.INVALID_RECORD);
+        cluster.walnut().alter(topic, LogSettings.UNCHANGED.withCompactByKey(true));
+        assertThat(errorOf(batch(new SimpleRecord(new byte[1])))).isEqualTo(Errors.INVALID_RECORD);
+        cluster.walnut().fence(topic, 3);
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.POLICY_VIOLATION);
+        cluster.walnut().seal(topic);
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.POLICY_VIOLATION);
+        assertThat(cluster.walnut().describe(topic).endOffset()).isZero();
+        cluster.walnut().delete(topic);
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void aCompressedBatchIsStoredAndServedAsSent(CompressionType codec) throws Exception {
+        String value = "x".repeat(50_000);
+        MemoryRecords sent = MemoryRecords.withRecords(
+                Compression.of(codec).build(), record("a", value), record("a", "2"), record("b", "3"));
+        assertThat(errorOf(sent)).isEqualTo(Errors.NONE);
+        assertThat(fetch(node, fetch(topic, 0, 1)).records()).isEqualTo(sent);
+        assertThat(cluster.walnut().details(topic).bytes()).isEqualTo(sent.sizeInBytes() + 6);
+        try (LogReader reader = cluster.walnut().read(topic, 0)) {
+            assertThat(Streams.stream(reader).map(each -> new String(each.value(), UTF_8)))
+                    .containsExactly(value, "2", "3");
+        }
+        cluster.walnut().alter(topic, LogSettings.UNCHANGED.withCompactByKey(true));
+        cluster.walnut().compact(topic);
+        assertThat(valuesOf(fetch(node, fetch(topic, 0, 1000)))).containsExactly("2", "3");
+    }
+}
