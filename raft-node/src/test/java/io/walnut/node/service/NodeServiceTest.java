@@ -32,6 +32,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -44,6 +45,7 @@ class NodeServiceTest {
             rights:
               - {who: "client:owner", logs: "own/*", verbs: [read, append, consume, create, alter, trim, delete]}
               - {who: "client:other", logs: "other/*", verbs: [read]}
+              - {who: "client:all", logs: "*", verbs: [read, append, consume, create, alter, trim, delete]}
             """;
     private static final String LOG = "own/log";
 
@@ -384,5 +386,31 @@ class NodeServiceTest {
                 .isInstanceOfSatisfying(
                         ServiceException.NotLeader.class,
                         e -> assertThat(e.leaderId()).contains("n2"));
+    }
+
+    @Test
+    void onlyAdminsChangeInternalLogs() throws Exception {
+        String internal = "_kafka/groups";
+        CallContext client = callBy("all", OptionalLong.empty());
+        assertFails(
+                Code.PERMISSION_DENIED, "role admin", () -> service.logs().create(client, internal, Map.of(), false));
+        assertThat(service.logs()
+                        .create(ServedMember.CALL, internal, Map.of(), false)
+                        .created())
+                .isTrue();
+
+        assertThat(Stream.of(
+                        ServiceOperation.APPEND,
+                        ServiceOperation.FENCE,
+                        ServiceOperation.SEAL,
+                        ServiceOperation.TRIM,
+                        ServiceOperation.DELETE))
+                .allMatch(operation -> client.may(operation, LOG) && !client.may(operation, internal));
+        assertThat(client.may(ServiceOperation.READ, internal)).isTrue();
+        service.transactions().authorize(client, "t");
+        assertFails(
+                Code.PERMISSION_DENIED,
+                "_kafka/transactions/t",
+                () -> service.transactions().init(owner, "t", 1, null));
     }
 }

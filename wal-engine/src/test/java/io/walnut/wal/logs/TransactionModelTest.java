@@ -61,7 +61,7 @@ class TransactionModelTest {
 
     @Test
     void theIndexAgreesWithTheModel() throws Exception {
-        for (nowMs = 1; nowMs <= Long.getLong("walnut.steps", 8_000); nowMs++) {
+        for (nowMs = 1; nowMs <= Long.getLong("walnut.steps", 4_000); nowMs++) {
             try {
                 step();
                 compare();

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Each test begins with an open transaction that has joined the empty log "a". */
@@ -171,6 +172,7 @@ class TransactionTableTest {
     }
 
     @Test
+    @Tag("full")
     void aFullTableRefusesNewIdsAndForgetsIdleOnesAfterAnHour() {
         for (int i = 1; i < TransactionTable.MAX_IDS; i++) {
             logs.apply(new Command.InitTransactions(0, "id-" + i, 100, 100L + i, null));
@@ -183,6 +185,7 @@ class TransactionTableTest {
     }
 
     @Test
+    @Tag("full")
     void aTransactionWithTooManyRangesCanStillEnd() {
         for (int i = 0; i < LogTransactions.MAX_RANGES; i++) {
             append(item(7, 0, i).inTransaction(), item(0, 0, 0));

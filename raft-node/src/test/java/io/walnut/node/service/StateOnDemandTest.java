@@ -1,0 +1,81 @@
+package io.walnut.node.service;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.service.ServiceException.Code;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("full")
+class StateOnDemandTest {
+    private static final int STATE_VERSION_FIELD = 7422;
+
+    private final List<ServedMember> members = new ArrayList<>();
+
+    @AfterEach
+    void stop() throws IOException {
+        for (ServedMember member : members) {
+            member.close();
+        }
+    }
+
+    @Test
+    void theSwitchNeedsEveryMemberToBeUpAndNew(@TempDir Path directory) throws Exception {
+        List<RaftOptions> options = ServedMember.options(directory, 3);
+        for (RaftOptions each : options) {
+            members.add(new ServedMember(each));
+        }
+        LoopbackCluster.await(
+                "a leader hears both followers",
+                () -> members.stream()
+                        .anyMatch(member -> member.group.followers().size() == 2));
+        ServedMember first = members.stream()
+                .filter(member -> member.group.isReadyLeader())
+                .findAny()
+                .orElseThrow();
+        int other = (members.indexOf(first) + 1) % 3;
+        RaftOptions follower = options.get(other);
+
+        members.remove(other).close();
+        LoopbackCluster.await(
+                "the leader misses a follower", () -> first.group.followers().size() == 1);
+        assertThatThrownBy(() -> first.leader.requireStateVersion(3))
+                .hasFieldOrPropertyWithValue("code", Code.UNAVAILABLE)
+                .hasMessageContaining("node " + follower.nodeId() + " has not reported");
+
+        var old = new AtomicBoolean(true);
+        members.add(new ServedMember(follower.withPeerCalls(List.of((call, next) -> next.handle(call)
+                .thenApply(answer -> old.get() && answer instanceof AppendEntriesReplyProto reply
+                        ? reply.toBuilder()
+                                .setUnknownFields(UnknownFieldSet.newBuilder()
+                                        .mergeVarintField(STATE_VERSION_FIELD, 2)
+                                        .build())
+                                .build()
+                        : answer)))));
+        LoopbackCluster.await(
+                "the follower is back", () -> first.group.followers().size() == 2);
+        assertThatThrownBy(() -> first.leader.requireStateVersion(3))
+                .hasFieldOrPropertyWithValue("code", Code.REFUSED)
+                .hasMessageContaining("node " + follower.nodeId() + " runs an older release");
+        assertThat(first.replica.stateVersion()).isLessThan(3);
+
+        old.set(false);
+        LoopbackCluster.await(
+                "the follower is upgraded",
+                () -> first.group.followers().values().stream().allMatch(fields -> fields.stateVersion() == 3));
+        first.leader.requireStateVersion(3);
+        assertThat(first.replica.stateVersion()).isEqualTo(3);
+    }
+}

@@ -1,0 +1,207 @@
+package io.walnut.node.service;
+
+import static io.walnut.node.service.ServedMember.CALL;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.bootstrap.RestoredMember;
+import io.walnut.node.read.RecordHash;
+import io.walnut.node.retention.ProducerExpiry;
+import io.walnut.node.retention.RetentionScheduler;
+import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.Wal;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.TransactionInfo;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Each test begins with a log whose offset 1 is in an open transaction, between two records of another writer. */
+class TransactionOperationsTest {
+    private final Path directory;
+    private final RaftOptions options;
+    private final ProducerEpoch producer;
+    private final List<Runnable> borrowed = new ArrayList<>();
+    private ServedMember member;
+
+    private static final class OffsetSink implements ReadSink {
+        final List<Long> offsets = new CopyOnWriteArrayList<>();
+        volatile long endOffset = -1;
+
+        @Override
+        public boolean isReady() {
+            return true;
+        }
+
+        @Override
+        public boolean isCancelled() {
+            return false;
+        }
+
+        @Override
+        public void send(LogInfo log, RecordPage page, boolean atEnd) {
+            page.runs().forEach(run -> offsets.add(run.baseOffset()));
+            endOffset = log.endOffset();
+        }
+    }
+
+    TransactionOperationsTest(@TempDir Path directory) throws Exception {
+        this.directory = directory;
+        options = ServedMember.options(directory, 1).getFirst();
+        member = new ServedMember(options).awaitLeading();
+        member.service.logs().create(CALL, "log", Map.of(), false);
+        producer = member.service.transactions().init(CALL, "t", 60_000, null);
+        member.service.transactions().join(CALL, "t", producer, List.of("log"));
+        member.append("log", null, 0);
+        member.append("log", new NewBatch.Stamp(producer.producerId(), 0, 0, OptionalLong.empty(), true), 0);
+        member.append("log", null, 0);
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        borrowed.forEach(Runnable::run);
+        member.close();
+    }
+
+    private static ReadSpec from(long offset, boolean acceptsGaps) {
+        return new ReadSpec("log", Command.ANY_LOG, offset, Consistency.LINEARIZABLE, null, null, acceptsGaps);
+    }
+
+    private List<Long> read(long offset, boolean acceptsGaps) throws ServiceException {
+        var sink = new OffsetSink();
+        member.service.reads().read(CALL, from(offset, acceptsGaps), 0, 0, sink);
+        return sink.offsets;
+    }
+
+    private void end(boolean commit) throws ServiceException {
+        member.service.transactions().end(CALL, "t", producer, commit);
+    }
+
+    @Test
+    void readersStopAtTheStableOffsetUntilTheCommitEvenAfterARestart() throws Exception {
+        member.group.takeSnapshot();
+        member.close();
+        member = new ServedMember(options).awaitLeading();
+        ReadOperations reads = member.service.reads();
+
+        assertThat(read(0, false)).containsExactly(0L);
+        assertThat(read(2, false)).isEmpty();
+        assertThat(reads.fetch(CALL, member.log("log"), 0, 9, 999, borrowed::add)
+                        .nextOffset())
+                .isEqualTo(1);
+        assertThat(reads.fetchAsStored(CALL, member.log("log"), 0, 3, 999, borrowed::add)
+                        .runs())
+                .hasSize(3);
+        end(true);
+        assertThat(read(0, false)).containsExactly(0L, 1L, 2L);
+    }
+
+    @Test
+    void theTailOfASealedLogWaitsForTheCommit() throws Exception {
+        member.service.logs().seal(CALL, "log", Command.ANY_LOG);
+        var sink = new OffsetSink();
+        var tail = new FutureTask<>(() -> {
+            member.service.reads().tail(CALL, from(0, true), 0, sink);
+            return sink.offsets;
+        });
+        Thread.startVirtualThread(tail);
+        LoopbackCluster.await("the tail is at the stable offset", () -> sink.endOffset == 1);
+
+        end(true);
+        assertThat(tail.get(60, TimeUnit.SECONDS)).containsExactly(0L, 1L, 2L);
+    }
+
+    @Test
+    void anAbortLeavesGapsThatNoReaderMisses() throws Exception {
+        LogInfo before = member.log("log");
+        end(false);
+
+        assertThat(read(0, true)).containsExactly(0L, 2L);
+        assertThatThrownBy(() -> read(0, false))
+                .isInstanceOfSatisfying(
+                        ServiceException.OutOfRange.class,
+                        gap -> assertThat(gap.startOffset).isEqualTo(2));
+        assertThat(member.service
+                        .reads()
+                        .fetch(CALL, before, 0, 9, 999, borrowed::add)
+                        .nextOffset())
+                .isEqualTo(3);
+        assertThat(member.log("log").endOffset()).isEqualTo(4);
+        assertThat(member.service.logs().recordCount(member.log("log"))).isEqualTo(2);
+        var all = new RecordHash.Position("", 0);
+        assertThat(RecordHash.of(member.group.logs().pages(), Long.MAX_VALUE, all, all, 1 << 20)
+                        .records())
+                .isEqualTo(2);
+    }
+
+    @Test
+    void theLeaderAbortsATransactionThatTimesOutWhileTheDisksAreFull() throws Exception {
+        member.leader.freeSpace().groupFull("the disks are full");
+        InstantSource later = InstantSource.offset(InstantSource.system(), Duration.ofMinutes(2));
+        try (var _ = new RetentionScheduler(
+                member.group.logs().pages(),
+                () -> true,
+                member.leader::submit,
+                later,
+                4096,
+                new ProducerExpiry(Duration.ofDays(1), () -> 1L << 30),
+                directory)) {
+            LoopbackCluster.await(
+                    "the transaction has ended",
+                    () -> member.replica.openTransactions(1).isEmpty());
+        }
+
+        assertThat(read(0, true)).containsExactly(0L, 2L);
+        assertThatThrownBy(() -> end(true)).hasFieldOrPropertyWithValue("code", Code.FENCED);
+    }
+
+    @Test
+    void aRestoreAbortsTheOpenTransaction() throws Exception {
+        member.close();
+        RaftOptions restored =
+                ServedMember.options(directory.resolve("restored"), 1).getFirst();
+        try (Wal old = Wal.open(options.groupDirectory().resolve("wal"), options.wal());
+                var target = new RestoredMember(restored)) {
+            for (long lsn = 0; lsn < old.endLsn(); lsn++) {
+                target.add(old.read(lsn));
+            }
+            target.finish();
+        }
+        member = new ServedMember(restored).awaitLeading();
+
+        assertThat(read(0, true)).containsExactly(0L, 2L);
+        assertThatThrownBy(() -> end(true)).hasFieldOrPropertyWithValue("code", Code.FENCED);
+    }
+
+    @Test
+    void wrongRequestsChangeNothing() throws Exception {
+        TransactionOperations transactions = member.service.transactions();
+        List<TransactionInfo> before = transactions.list(CALL);
+
+        assertThatThrownBy(() -> transactions.init(CALL, "t", 900_001, null)).hasMessageContaining("1 to 900000");
+        assertThatThrownBy(() -> transactions.init(CALL, "x".repeat(1025), 1, null))
+                .hasMessageContaining("1 to 1024");
+        assertThatThrownBy(() -> transactions.join(CALL, "t", producer, List.of("missing")))
+                .hasFieldOrPropertyWithValue("code", Code.LOG_NOT_FOUND);
+        assertThatThrownBy(() -> transactions.authorizeBatch(CALL, "other", producer.producerId()))
+                .hasFieldOrPropertyWithValue("reason", Result.Reason.UNKNOWN_TRANSACTION);
+        assertThat(transactions.list(CALL)).hasSize(1).isEqualTo(before);
+    }
+}
