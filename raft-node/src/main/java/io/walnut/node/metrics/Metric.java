@@ -80,6 +80,10 @@ public enum Metric {
     WALNUT_CONNECTIONS_HELD_BYTES(CLIENTS, GAUGE, "Memory held by waiting requests and unread answers."),
     WALNUT_KAFKA_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the Kafka ports."),
     WALNUT_KAFKA_HELD_BYTES(CLIENTS, GAUGE, "Memory held by large Kafka requests and unread answers."),
+    WALNUT_KAFKA_GROUPS_HEAP_BYTES(
+            CLIENTS, GAUGE, "Estimate of the heap that consumer groups and their offsets take on the leader."),
+    WALNUT_KAFKA_GROUPS_HEAP_LIMIT_BYTES(
+            CLIENTS, GAUGE, "Heap at which the leader refuses new consumer groups and offsets."),
     WALNUT_KAFKA_REQUESTS_TOTAL(CLIENTS, COUNTER, "Requests to the Kafka ports."),
     WALNUT_KAFKA_DISCONNECTS_TOTAL(
             CLIENTS, COUNTER, "Kafka connections closed because of a bad request or a stalled transfer."),

@@ -9,9 +9,13 @@ import io.walnut.wal.WalObserver;
 import io.walnut.wal.metrics.WalMetrics;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /** The values of a node's metrics. {@link Metric} says what each one means. Thread-safe. */
@@ -49,6 +53,8 @@ public final class NodeMetrics {
     public final Counter kafkaDisconnects = counter(Metric.WALNUT_KAFKA_DISCONNECTS_TOTAL);
     public final LongAdder kafkaConnections = new LongAdder();
     public final LongAdder kafkaHeldBytes = new LongAdder();
+    public final AtomicReference<LongSupplier> kafkaGroupsHeapBytes = new AtomicReference<>(() -> 0);
+    public final AtomicLong kafkaGroupsHeapLimitBytes = new AtomicLong();
 
     /** Number of open tail calls. */
     public final LongAdder tails = new LongAdder();
@@ -77,6 +83,10 @@ public final class NodeMetrics {
         gauge(Metric.WALNUT_TAILS_OPEN, tails::sum);
         gauge(Metric.WALNUT_KAFKA_CONNECTIONS_OPEN, kafkaConnections::sum);
         gauge(Metric.WALNUT_KAFKA_HELD_BYTES, kafkaHeldBytes::sum);
+        gauge(
+                Metric.WALNUT_KAFKA_GROUPS_HEAP_BYTES,
+                () -> Objects.requireNonNull(kafkaGroupsHeapBytes.get()).getAsLong());
+        gauge(Metric.WALNUT_KAFKA_GROUPS_HEAP_LIMIT_BYTES, kafkaGroupsHeapLimitBytes::get);
     }
 
     /** Registers a gauge, whose value is computed each time the metrics are read. */

@@ -17,6 +17,7 @@ public final class NodeService implements AutoCloseable {
     private final ReadOperations reads;
     private final LogOperations logs;
     private final LogCatalog catalog;
+    private final CoordinatorOperations coordinators;
     private final CursorOperations cursors;
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
@@ -45,6 +46,7 @@ public final class NodeService implements AutoCloseable {
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
         this.catalog = new LogCatalog(replica, leader, wait, quotas);
+        this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.transactions = new TransactionOperations(
@@ -61,6 +63,10 @@ public final class NodeService implements AutoCloseable {
 
     public LogOperations logs() {
         return logs;
+    }
+
+    public CoordinatorOperations coordinators() {
+        return coordinators;
     }
 
     public LogCatalog catalog() {

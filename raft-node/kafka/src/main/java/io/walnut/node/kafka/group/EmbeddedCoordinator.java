@@ -1,0 +1,236 @@
+package io.walnut.node.kafka.group;
+
+import com.yammer.metrics.core.MetricsRegistry;
+import io.walnut.node.kafka.admin.DynamicConfigs;
+import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.CoordinatorLog;
+import io.walnut.node.service.NodeService;
+import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.record.MalformedRecordException;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.internals.Plugin;
+import org.apache.kafka.common.message.TxnOffsetCommitRequestData;
+import org.apache.kafka.common.message.TxnOffsetCommitResponseData;
+import org.apache.kafka.common.metrics.Metrics;
+import org.apache.kafka.common.protocol.ObjectSerializationCache;
+import org.apache.kafka.common.requests.RequestContext;
+import org.apache.kafka.common.requests.TransactionResult;
+import org.apache.kafka.common.utils.Time;
+import org.apache.kafka.common.utils.internals.BufferSupplier;
+import org.apache.kafka.coordinator.group.GroupConfig;
+import org.apache.kafka.coordinator.group.GroupConfigManager;
+import org.apache.kafka.coordinator.group.GroupCoordinator;
+import org.apache.kafka.coordinator.group.GroupCoordinatorConfig;
+import org.apache.kafka.coordinator.group.GroupCoordinatorService;
+import org.apache.kafka.coordinator.group.metrics.GroupCoordinatorMetrics;
+import org.apache.kafka.coordinator.group.metrics.GroupCoordinatorRuntimeMetrics;
+import org.apache.kafka.coordinator.group.modern.share.ShareGroupConfig;
+import org.apache.kafka.server.share.persister.NoOpStatePersister;
+import org.apache.kafka.server.util.PartitionMetadataClient;
+import org.apache.kafka.server.util.timer.SystemTimer;
+import org.apache.kafka.server.util.timer.SystemTimerReaper;
+
+/**
+ * One instance of Kafka's group coordinator, from loading the group log until its lifetime ends. It is never loaded twice, so no state
+ * survives a failure. One thread loads, maintains and closes it, and any thread may serve requests with it.
+ */
+final class EmbeddedCoordinator implements AutoCloseable {
+    private static final long COPY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** Refreshing the topics rests this many times as long as it has worked, because it may have to list all logs. */
+    private static final int REST = 9;
+
+    private static final long LONGEST_REST_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final NodeService service;
+    private final CoordinatorLog log;
+    private final CoordinatorLifetime lifetime;
+    private final GroupHeap heap;
+    private final PendingOffsets pending;
+    private final TopicImages images;
+    private final CursorCopy cursors;
+    private final GroupLogLoader loader;
+    private final GroupLogWriter writer;
+    private final Metrics metrics = new Metrics();
+    private final GroupCoordinator kafka;
+
+    EmbeddedCoordinator(
+            NodeService service, Topics topics, CoordinatorLog log, CoordinatorLifetime lifetime, GroupHeap heap) {
+        this.service = service;
+        this.log = log;
+        this.lifetime = lifetime;
+        this.heap = heap;
+        this.pending = new PendingOffsets(log, heap);
+        this.cursors = new CursorCopy(service, topics, lifetime, log.maxBatchBytes());
+        this.loader = new GroupLogLoader(log, topics, pending, this::loaded);
+        this.writer = new GroupLogWriter(log, heap, pending, this::committed, lifetime::end);
+        this.kafka = start(loader, writer, new DynamicConfigs(service.catalog()), metrics);
+        this.images = new TopicImages(
+                topics, service.coordinators()::catalogVersion, heap, log.writerEpoch(), kafka::onMetadataUpdate);
+    }
+
+    private static GroupCoordinator start(
+            GroupLogLoader loader, GroupLogWriter writer, DynamicConfigs settings, Metrics metrics) {
+        var config = GroupCoordinatorConfig.fromProps(Map.of(
+                GroupCoordinatorConfig.GROUP_COORDINATOR_NUM_THREADS_CONFIG, 1,
+                GroupCoordinatorConfig.GROUP_COORDINATOR_NUM_BACKGROUND_THREADS_CONFIG, 1));
+        GroupCoordinator coordinator = new GroupCoordinatorService.Builder(0, config)
+                .withLoader(loader)
+                .withWriter(writer)
+                .withTime(Time.SYSTEM)
+                .withTimer(new SystemTimerReaper("group-coordinator-reaper", new SystemTimer("group-coordinator")))
+                .withCoordinatorRuntimeMetrics(new GroupCoordinatorRuntimeMetrics(metrics))
+                .withGroupCoordinatorMetrics(new GroupCoordinatorMetrics(new MetricsRegistry(), metrics))
+                .withGroupConfigManager(new GroupConfigManager(config, ShareGroupConfig.fromProps(Map.of())) {
+                    @Override
+                    public Optional<GroupConfig> groupConfig(String group) {
+                        return Optional.of(settings.ofGroup(group))
+                                .filter(changed -> !changed.isEmpty())
+                                .map(GroupConfig::new);
+                    }
+                })
+                .withAuthorizerPlugin(Optional.of(Plugin.wrapInstance(new RegexAuthorizer(), metrics, "authorizer")))
+                .withPersister(new NoOpStatePersister())
+                .withPartitionMetadataClient(new NoShareGroups())
+                .build();
+        coordinator.startup(() -> 1);
+        return coordinator;
+    }
+
+    void load() throws ServiceException, MalformedRecordException {
+        kafka.onElection(GroupLogWriter.PARTITION.partition(), 0);
+        Object _ = lifetime.await(loader.requested());
+        loader.replay(lifetime::check);
+        images.initialize();
+        loader.finish();
+        Object _ = lifetime.await(writer.activation());
+    }
+
+    private void loaded(GroupRecord record) {
+        heap.stored(record);
+        images.committed(record);
+        cursors.loaded(record);
+    }
+
+    private void committed(GroupRecord record) {
+        images.committed(record);
+        cursors.committed(record);
+    }
+
+    /** Does the periodic work, and throws when the lifetime ends. */
+    void maintain() throws ServiceException, InterruptedException {
+        long nextRefreshNanos = System.nanoTime();
+        long nextCopyNanos = nextRefreshNanos;
+        while (true) {
+            requireCurrent();
+            settleTransactions();
+            long nowNanos = System.nanoTime();
+            heap.expireJoiningMembers(nowNanos);
+            if (nowNanos - nextRefreshNanos >= 0) {
+                images.refresh();
+                long endNanos = System.nanoTime();
+                nextRefreshNanos = endNanos + Math.min(LONGEST_REST_NANOS, REST * (endNanos - nowNanos));
+            }
+            if (nowNanos - nextCopyNanos >= 0) {
+                cursors.copy(kafka);
+                nextCopyNanos = nowNanos + COPY_NANOS;
+            }
+            lifetime.pause();
+        }
+    }
+
+    /** Returns when this coordinator reflects everything that any node had acknowledged before the call. */
+    void barrier(CallContext call) throws ServiceException {
+        service.catalog().barrier(call);
+        // A barrier also succeeds on a deposed leader, as soon as it follows the new one.
+        requireCurrent();
+        settleTransactions();
+    }
+
+    void requireCurrent() {
+        if (log.isFenced()) {
+            lifetime.end("its log has another writer or was deleted");
+        }
+        lifetime.check();
+    }
+
+    private void settleTransactions() throws ServiceException {
+        Object _ = lifetime.await(pending.settle(this::completeTransaction).whenComplete((_, failure) -> {
+            if (failure != null) {
+                lifetime.end("it cannot complete a transaction: "
+                        + ServiceException.unwrap(failure).getMessage());
+            }
+        }));
+    }
+
+    private CompletableFuture<?> completeTransaction(ProducerEpoch producer, TransactionResult result) {
+        return kafka.completeTransaction(
+                GroupLogWriter.PARTITION, producer.producerId(), (short) producer.epoch(), 0, result, (short) 1);
+    }
+
+    /** Adds offsets to an open transaction that the group log has joined. */
+    TxnOffsetCommitResponseData commitInTransaction(RequestContext context, TxnOffsetCommitRequestData request)
+            throws ServiceException {
+        settleTransactions();
+        PendingOffsets.CommitAttempt attempt = pending.beginAttempt(request.producerId());
+        TxnOffsetCommitResponseData response =
+                lifetime.await(kafka.commitTransactionalOffsets(context, request, BufferSupplier.NO_CACHING)
+                        .whenComplete((_, _) -> pending.endAttempt(request.producerId())));
+        ServiceException rejection = attempt.rejection;
+        if (rejection != null) {
+            throw rejection;
+        }
+        return response;
+    }
+
+    /** Passes a request to the coordinator, and waits for its answer. */
+    <T> T ask(Function<GroupCoordinator, CompletableFuture<T>> request) throws ServiceException {
+        return lifetime.await(request.apply(kafka));
+    }
+
+    /** Like {@link #ask}, for a request that waits for other members. The group's rebalance timeout limits the wait. */
+    <T> T askDuringRebalance(KafkaRequest<?> source, Function<GroupCoordinator, CompletableFuture<T>> request)
+            throws ServiceException {
+        // The coordinator keeps the request until it answers, even if the connection is closed.
+        long bytes = source.body()
+                .data()
+                .size(new ObjectSerializationCache(), source.body().version());
+        heap.admitGrowth(bytes);
+        heap.add(bytes);
+        return lifetime.await(request.apply(kafka).whenComplete((_, _) -> heap.add(-bytes)), source.cancelled());
+    }
+
+    GroupHeap heap() {
+        return heap;
+    }
+
+    TopicImages images() {
+        return images;
+    }
+
+    @Override
+    public void close() {
+        kafka.shutdown();
+        metrics.close();
+    }
+
+    private static final class NoShareGroups implements PartitionMetadataClient {
+        @Override
+        public Map<TopicPartition, CompletableFuture<OffsetResponse>> listLatestOffsets(
+                Set<TopicPartition> partitions) {
+            throw new UnsupportedOperationException("only share groups ask for the ends of partitions");
+        }
+
+        @Override
+        public void close() {}
+    }
+}

@@ -1,0 +1,222 @@
+package io.walnut.node.kafka.group;
+
+import com.google.common.collect.ContiguousSet;
+import com.google.common.collect.Maps;
+import com.google.re2j.Pattern;
+import com.google.re2j.PatternSyntaxException;
+import io.walnut.node.kafka.topic.Topic;
+import io.walnut.node.kafka.topic.Topics;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.errors.GroupMaxSizeReachedException;
+import org.apache.kafka.common.errors.InvalidRegularExpression;
+import org.apache.kafka.common.metadata.PartitionRecord;
+import org.apache.kafka.common.metadata.RemoveTopicRecord;
+import org.apache.kafka.common.metadata.TopicRecord;
+import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.coordinator.group.generated.ConsumerGroupMemberMetadataKey;
+import org.apache.kafka.coordinator.group.generated.ConsumerGroupMemberMetadataValue;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitValue;
+import org.apache.kafka.image.MetadataDelta;
+import org.apache.kafka.image.MetadataImage;
+import org.apache.kafka.image.MetadataProvenance;
+import org.apache.kafka.image.TopicImage;
+import org.apache.kafka.image.TopicsImage;
+import org.apache.kafka.metadata.PartitionRegistration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tells the coordinator about topics, so that it can assign their partitions and drop the offsets of deleted ones. Every log is a
+ * topic, so the image has only those that a group has used, and a topic takes the same space for any number of partitions. Thread-safe.
+ */
+final class TopicImages {
+    private static final int TOPIC_BYTES = 500;
+    private static final PartitionRegistration ANY_PARTITION = new PartitionRegistration(new PartitionRecord());
+
+    private final Topics topics;
+    private final LongSupplier catalogVersion;
+    private final GroupHeap heap;
+    private final BiConsumer<MetadataDelta, MetadataImage> coordinator;
+
+    private final Map<ApiMessage, ConsumerGroupMemberMetadataValue> members = new ConcurrentHashMap<>();
+    private final Map<Uuid, String> withOffsets = new ConcurrentHashMap<>();
+    private final AtomicBoolean usageChanged = new AtomicBoolean(true);
+
+    // Guarded by this.
+    private TopicsImage image = TopicsImage.EMPTY;
+    private long version;
+    private long seenCatalogVersion;
+    private Set<String> resolvedRegexes = Set.of();
+
+    /** @param writerEpoch makes the versions of the images, which the coordinator stores, higher than those of earlier coordinators */
+    TopicImages(
+            Topics topics,
+            LongSupplier catalogVersion,
+            GroupHeap heap,
+            long writerEpoch,
+            BiConsumer<MetadataDelta, MetadataImage> coordinator) {
+        this.topics = topics;
+        this.catalogVersion = catalogVersion;
+        this.heap = heap;
+        this.coordinator = coordinator;
+        this.version = writerEpoch << 32;
+    }
+
+    /** Notes the topics that a record uses. Does not block. */
+    void committed(GroupRecord record) {
+        if (record.value() instanceof OffsetCommitValue offset) {
+            if (withOffsets.putIfAbsent(offset.topicId(), ((OffsetCommitKey) record.key()).topic()) == null) {
+                usageChanged.set(true);
+            }
+        } else if (record.value() instanceof ConsumerGroupMemberMetadataValue member) {
+            members.put(record.key(), member);
+            usageChanged.set(true);
+        } else if (record.key() instanceof ConsumerGroupMemberMetadataKey) {
+            members.remove(record.key());
+        }
+    }
+
+    /** Adds the topics of a subscription before the coordinator sees it, so that its first assignment has them. */
+    synchronized void include(List<String> names, @Nullable String regex) {
+        Set<String> wanted = new HashSet<>(names);
+        if (regex != null
+                && !regex.isEmpty()
+                && !resolvedRegexes.contains(regex)
+                && !addMatches(Set.of(regex), wanted)) {
+            throw new GroupMaxSizeReachedException(heap.refuse("topics that match a regular expression"));
+        }
+        publish(wanted, new HashMap<>());
+    }
+
+    /** Publishes the first image, which a coordinator must have before it becomes active. */
+    synchronized void initialize() {
+        publish(usedTopics(), new HashMap<>());
+    }
+
+    /** Publishes what has changed. Blocks while the coordinator deletes offsets. */
+    synchronized void refresh() {
+        long catalog = catalogVersion.getAsLong();
+        if (!usageChanged.getAndSet(false) && catalog == seenCatalogVersion) {
+            return;
+        }
+        seenCatalogVersion = catalog;
+        // These include topics that were deleted before this coordinator started, and so were never in its image.
+        Map<Uuid, String> deleted =
+                new HashMap<>(Maps.filterKeys(withOffsets, id -> topics.find(id).isEmpty()));
+        withOffsets.keySet().removeAll(deleted.keySet());
+        publish(usedTopics(), deleted);
+    }
+
+    private Set<String> usedTopics() {
+        Set<String> names = new HashSet<>(image.topicsByName().keySet());
+        names.addAll(withOffsets.values());
+        Set<String> regexes = new HashSet<>();
+        for (var member : members.values()) {
+            names.addAll(member.subscribedTopicNames());
+            if (member.subscribedTopicRegex() != null
+                    && !member.subscribedTopicRegex().isEmpty()) {
+                regexes.add(member.subscribedTopicRegex());
+            }
+        }
+        if (!regexes.isEmpty() && !addMatches(regexes, names)) {
+            String _ = heap.refuse("topics that match a regular expression");
+        }
+        resolvedRegexes = regexes;
+        return names;
+    }
+
+    /** Adds the matching topics that the image lacks. Returns false if the heap has no space for all of them. */
+    private boolean addMatches(Set<String> regexes, Set<String> names) {
+        List<Pattern> patterns = regexes.stream().map(TopicImages::compile).toList();
+        long room = heap.freeBytes() / TOPIC_BYTES;
+        List<String> matches = topics.list()
+                .map(Topic::name)
+                .filter(name -> !names.contains(name)
+                        && image.getTopic(name) == null
+                        && patterns.stream().anyMatch(pattern -> pattern.matches(name)))
+                .limit(room + 1)
+                .toList();
+        matches.stream().limit(room).forEach(names::add);
+        return matches.size() <= room;
+    }
+
+    private static Pattern compile(String regex) {
+        try {
+            return Pattern.compile(regex);
+        } catch (PatternSyntaxException e) {
+            throw new InvalidRegularExpression(
+                    "the subscription is not a regular expression in RE2 syntax: " + e.getMessage());
+        }
+    }
+
+    private void publish(Set<String> names, Map<Uuid, String> deleted) {
+        TopicsImage next = image;
+        List<Topic> changed = new ArrayList<>();
+        for (String name : names) {
+            TopicImage known = image.getTopic(name);
+            Topic topic = topics.find(name).orElse(null);
+            boolean sameId = known != null && topic != null && known.id().equals(topic.id());
+            if (known != null && !sameId) {
+                deleted.put(known.id(), name);
+                next = new TopicsImage(
+                        next.topicsById().removed(known.id()),
+                        next.topicsByName().removed(name));
+            }
+            if (topic != null && (known == null || !sameId || known.partitions().size() != topic.partitions())) {
+                changed.add(topic);
+                next = next.including(new TopicImage(
+                        name,
+                        topic.id(),
+                        Maps.asMap(ContiguousSet.closedOpen(0, topic.partitions()), _ -> ANY_PARTITION)));
+            }
+        }
+        if (changed.isEmpty() && deleted.isEmpty()) {
+            return;
+        }
+        MetadataDelta delta = delta(changed, deleted);
+        heap.add((long) TOPIC_BYTES
+                * (next.topicsById().size() - image.topicsById().size()));
+        image = next;
+        version++;
+        coordinator.accept(delta, metadata(next));
+    }
+
+    /** The coordinator takes only ids from a delta, and looks up the names of deleted topics in the delta's base. */
+    private MetadataDelta delta(List<Topic> changed, Map<Uuid, String> deleted) {
+        TopicsImage base = image;
+        for (Map.Entry<Uuid, String> topic : deleted.entrySet()) {
+            base = base.including(new TopicImage(topic.getValue(), topic.getKey(), Map.of()));
+        }
+        MetadataDelta delta =
+                new MetadataDelta.Builder().setImage(metadata(base)).build();
+        deleted.keySet().forEach(id -> delta.replay(new RemoveTopicRecord().setTopicId(id)));
+        changed.forEach(
+                topic -> delta.replay(new TopicRecord().setName(topic.name()).setTopicId(topic.id())));
+        return delta;
+    }
+
+    private MetadataImage metadata(TopicsImage content) {
+        MetadataImage empty = MetadataImage.EMPTY;
+        return new MetadataImage(
+                new MetadataProvenance(version, 0, 0, true),
+                empty.features(),
+                empty.cluster(),
+                content,
+                empty.configs(),
+                empty.clientQuotas(),
+                empty.producerIds(),
+                empty.acls(),
+                empty.scram(),
+                empty.delegationTokens());
+    }
+}

@@ -1,0 +1,109 @@
+package io.walnut.node.kafka.group;
+
+import static io.walnut.node.kafka.transaction.TransactionErrors.withTransactionErrors;
+
+import io.walnut.node.kafka.topic.Topic;
+import io.walnut.node.kafka.transaction.DelayedRequestGuard;
+import io.walnut.node.kafka.wire.Apis;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.TransactionOperations;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.TransactionInfo;
+import java.util.Map;
+import java.util.Objects;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.message.AddOffsetsToTxnRequestData;
+import org.apache.kafka.common.message.AddOffsetsToTxnResponseData;
+import org.apache.kafka.common.message.TxnOffsetCommitRequestData;
+import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.AddOffsetsToTxnRequest;
+import org.apache.kafka.common.requests.AddOffsetsToTxnResponse;
+import org.apache.kafka.common.requests.TxnOffsetCommitRequest;
+import org.apache.kafka.common.requests.TxnOffsetCommitResponse;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
+
+/** Commits offsets as part of a transaction. They are batches of that transaction in the group log. */
+final class TransactionalOffsetApi {
+    private final Groups groups;
+    private final GroupAccess access;
+    private final TransactionOperations transactions;
+    private final DelayedRequestGuard guard;
+
+    TransactionalOffsetApi(
+            Groups groups, GroupAccess access, TransactionOperations transactions, DelayedRequestGuard guard) {
+        this.groups = groups;
+        this.access = access;
+        this.transactions = transactions;
+        this.guard = guard;
+    }
+
+    void addTo(Apis apis) {
+        apis.add(ApiKeys.ADD_OFFSETS_TO_TXN, 0, 3, AddOffsetsToTxnRequest.class, withTransactionErrors(this::join));
+        apis.add(ApiKeys.TXN_OFFSET_COMMIT, 0, 3, TxnOffsetCommitRequest.class, withTransactionErrors(this::commit));
+    }
+
+    private AddOffsetsToTxnResponse join(KafkaRequest<AddOffsetsToTxnRequest> request) throws ServiceException {
+        AddOffsetsToTxnRequestData data = request.body().data();
+        var producer = new ProducerEpoch(data.producerId(), data.producerEpoch());
+        authorize(request.call(), data.transactionalId(), data.groupId());
+        EmbeddedCoordinator _ = groups.coordinator(); // creates the log
+        try (var _ = guard.enter(request.context(), data.transactionalId(), producer)) {
+            transactions.joinInternal(request.call(), data.transactionalId(), producer, Groups.LOG_NAME);
+        }
+        return new AddOffsetsToTxnResponse(new AddOffsetsToTxnResponseData());
+    }
+
+    private TxnOffsetCommitResponse commit(KafkaRequest<TxnOffsetCommitRequest> request) throws ServiceException {
+        TxnOffsetCommitRequestData data = request.body().data().duplicate();
+        var producer = new ProducerEpoch(data.producerId(), data.producerEpoch());
+        CallContext call = request.call();
+        authorize(call, data.transactionalId(), data.groupId());
+        EmbeddedCoordinator coordinator = groups.coordinator();
+        verify(call, data.transactionalId(), producer).maybeThrow();
+        Map<String, Topic> found =
+                access.findTopics(call, data.topics().stream().map(topic -> topic.name()));
+        var response = TxnOffsetCommitResponse.newBuilder(false);
+        for (var topic : data.topics()) {
+            topic.partitions().removeIf(partition -> {
+                var key = new OffsetCommitKey()
+                        .setGroup(data.groupId())
+                        .setTopic(topic.name())
+                        .setPartition(partition.partitionIndex());
+                Errors error = access.checkCommit(call, found, coordinator.heap(), key, partition.committedMetadata());
+                if (error != Errors.NONE) {
+                    response.addPartition(Uuid.ZERO_UUID, key.topic(), key.partition(), error);
+                }
+                return error != Errors.NONE;
+            });
+        }
+        data.topics().removeIf(topic -> topic.partitions().isEmpty());
+        data.topics()
+                .forEach(topic -> topic.setTopicId(
+                        Objects.requireNonNull(found.get(topic.name())).id()));
+        if (!data.topics().isEmpty()) {
+            try (var _ = guard.enter(request.context(), data.transactionalId(), producer)) {
+                response.merge(coordinator.commitInTransaction(request.context(), data));
+            }
+        }
+        return response.build();
+    }
+
+    private void authorize(CallContext call, String transactionalId, String group) throws ServiceException {
+        transactions.authorize(call, transactionalId);
+        access.checkGroup(call, ServiceOperation.MOVE_CURSOR, group).maybeThrow();
+    }
+
+    /** Checks that the producer belongs to the id for which the caller has permission. The state machine checks the rest. */
+    private Errors verify(CallContext call, String transactionalId, ProducerEpoch producer) throws ServiceException {
+        return transactions
+                .describe(call, transactionalId)
+                .map(TransactionInfo::producer)
+                .filter(current -> current.producerId() == producer.producerId())
+                .map(current -> current.equals(producer) ? Errors.NONE : Errors.INVALID_PRODUCER_EPOCH)
+                .orElse(Errors.INVALID_PRODUCER_ID_MAPPING);
+    }
+}

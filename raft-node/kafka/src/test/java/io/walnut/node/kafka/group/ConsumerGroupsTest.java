@@ -1,0 +1,242 @@
+package io.walnut.node.kafka.group;
+
+import static io.walnut.node.kafka.group.GroupRequests.call;
+import static io.walnut.node.kafka.group.GroupRequests.commit;
+import static io.walnut.node.kafka.group.GroupRequests.commitRequest;
+import static io.walnut.node.kafka.group.GroupRequests.createTopic;
+import static io.walnut.node.kafka.group.GroupRequests.errorOf;
+import static io.walnut.node.kafka.group.GroupRequests.fetch;
+import static io.walnut.node.kafka.group.GroupRequests.get;
+import static io.walnut.node.kafka.group.GroupRequests.offsets;
+import static io.walnut.node.raft.LoopbackCluster.await;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.client.Record;
+import io.walnut.node.kafka.KafkaCluster;
+import io.walnut.node.kafka.topic.Topics;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.GroupListing;
+import org.apache.kafka.clients.admin.NewPartitions;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.consumer.SubscriptionPattern;
+import org.apache.kafka.common.GroupType;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.GroupNotEmptyException;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.ConsumerGroupHeartbeatResponse;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class ConsumerGroupsTest {
+    private static KafkaCluster cluster;
+    private static Admin admin;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new KafkaCluster(directory, 1, Map.of());
+        admin = cluster.admin(Map.of());
+    }
+
+    @AfterAll
+    static void stop() {
+        admin.close();
+        cluster.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"classic", "consumer"})
+    @Tag("full")
+    void membersSharePartitionsAndContinueAtCommittedOffsets(String protocol) {
+        createTopic(admin, protocol, 2);
+        TopicPartition partition;
+        try (var second = member(protocol, protocol)) {
+            try (var first = member(protocol, protocol)) {
+                first.subscribe(List.of(protocol));
+                second.subscribe(List.of(protocol));
+                await(
+                        "each has one partition",
+                        () -> Stream.of(first, second)
+                                        .filter(each -> assignment(each).size() == 1)
+                                        .count()
+                                == 2);
+                var described = get(admin.describeConsumerGroups(List.of(protocol))
+                                .all())
+                        .values()
+                        .iterator()
+                        .next();
+                assertThat(described.type()).isEqualTo(GroupType.parse(protocol));
+                assertThat(described.members()).hasSize(2);
+                assertThatThrownBy(() -> get(
+                                admin.deleteConsumerGroups(List.of(protocol)).all()))
+                        .isInstanceOf(GroupNotEmptyException.class);
+
+                partition = first.assignment().iterator().next();
+                produce(partition, "a", "b", "c");
+                first.commitSync(Map.of(partition, new OffsetAndMetadata(2, "note")));
+            }
+            assertThat(KafkaCluster.poll(second, 1))
+                    .extracting(record -> record.value())
+                    .containsExactly("c");
+            assertThat(second.committed(Set.of(partition))).containsEntry(partition, new OffsetAndMetadata(2, "note"));
+        }
+        assertThat(get(admin.listGroups().all()))
+                .extracting(GroupListing::groupId)
+                .contains(protocol);
+    }
+
+    @Test
+    @Tag("full") // each step waits for a heartbeat
+    void assignmentFollowsTopicsThatAreCreatedGrownAndDeleted() {
+        try (var consumer = member("follower", "consumer")) {
+            consumer.subscribe(List.of("later"));
+            await(
+                    "it has joined",
+                    () -> assignment(consumer).isEmpty()
+                            && consumer.groupMetadata().generationId() > 0);
+            createTopic(admin, "later", 1);
+            await("it has the new topic", () -> assignment(consumer).size() == 1);
+            get(admin.createPartitions(Map.of("later", NewPartitions.increaseTo(3)))
+                    .all());
+            await("it has the new partitions", () -> assignment(consumer).size() == 3);
+            get(admin.deleteTopics(List.of("later")).all());
+            await("it has lost them", () -> assignment(consumer).isEmpty());
+        }
+    }
+
+    @Test
+    @Tag("full") // the coordinator resolves a regular expression at most every ten seconds
+    void regularExpressionMatchesLaterLogs() {
+        TopicPartition first = createTopic(admin, "match-1", 1);
+        try (var consumer = member("regex", "consumer")) {
+            consumer.subscribe(new SubscriptionPattern("match-.*"));
+            await("it has the first topic", () -> assignment(consumer).equals(Set.of(first)));
+            cluster.walnut().createLog("match-2");
+            await("it has both", () -> assignment(consumer).equals(Set.of(first, new TopicPartition("match-2", 0))));
+        }
+    }
+
+    @Test
+    void groupUsesItsOwnSettings() {
+        var interval =
+                new AlterConfigOp(new ConfigEntry("consumer.heartbeat.interval.ms", "7000"), AlterConfigOp.OpType.SET);
+        get(admin.incrementalAlterConfigs(
+                        Map.of(new ConfigResource(ConfigResource.Type.GROUP, "tuned"), List.of(interval)))
+                .all());
+        assertThat(offsets(admin, "tuned")).isEmpty();
+        var response = (ConsumerGroupHeartbeatResponse)
+                call(cluster.port(1, "kafka"), GroupRequests.subscribeRequest("tuned", "any"));
+        assertThat(response.data().heartbeatIntervalMs()).isEqualTo(7000);
+    }
+
+    @Test
+    void cursorsFollowOffsetsUntilTheyAreDeleted() {
+        TopicPartition partition = createTopic(admin, "copied", 1);
+        produce(partition, "a", "b", "c");
+        cluster.walnut().leaseCursor("copied/0", "kafka/leased", "another", Duration.ofMinutes(10));
+        commit(admin, "leased", partition, 2);
+        commit(admin, "plain", partition, 1);
+        commit(admin, "any name/", partition, 99);
+        String escaped = CursorCopy.cursorName("any name/");
+        assertThat(escaped).startsWith("kafka/any_name_-").isNotEqualTo(CursorCopy.cursorName("any/name "));
+        await(
+                "the cursors exist",
+                () -> cluster.walnut()
+                        .details("copied/0")
+                        .cursors()
+                        .equals(Map.of("kafka/leased", 0L, "kafka/plain", 1L, escaped, 3L)));
+        assertThat(offsets(admin, "any name/")).containsEntry(partition, 99L);
+
+        get(admin.deleteConsumerGroupOffsets("plain", Set.of(partition)).all());
+        get(admin.deleteConsumerGroups(List.of("any name/")).all());
+        assertThat(offsets(admin, "plain")).isEmpty();
+        await(
+                "they are removed",
+                () -> cluster.walnut().details("copied/0").cursors().equals(Map.of("kafka/leased", 0L)));
+    }
+
+    @Test
+    void topicThatIsCreatedAgainHasNoOffsets() {
+        TopicPartition partition = createTopic(admin, "again", 1);
+        commit(admin, "again", partition, 7);
+        get(admin.deleteTopics(List.of("again")).all());
+        createTopic(admin, "again", 1);
+        assertThat(fetch(cluster, "again", partition, false)).isEqualTo("-1");
+        assertThat(offsets(admin, "again")).isEmpty();
+    }
+
+    @Test
+    void commitIsRefusedForEachBadPartition() {
+        createTopic(admin, "partly", 1);
+        int port = cluster.port(1, "kafka");
+        assertThat(offsets(admin, "partly")).isEmpty();
+        assertThat(call(port, commitRequest("partly", "partly", 3, "")).errorCounts())
+                .isEqualTo(Map.of(Errors.NONE, 1, Errors.UNKNOWN_TOPIC_OR_PARTITION, 2));
+        assertThat(errorOf(call(port, commitRequest("partly", Groups.LOG_NAME, 1, ""))))
+                .isEqualTo(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+        assertThat(errorOf(call(port, commitRequest("partly", "partly", 1, "x".repeat(4097)))))
+                .isEqualTo(Errors.OFFSET_METADATA_TOO_LARGE);
+    }
+
+    @Test
+    void fencedCoordinatorLoadsTheCompactedLogAgain() {
+        TopicPartition partition = createTopic(admin, "fenced", 1);
+        IntStream.rangeClosed(1, 20).forEach(offset -> commit(admin, "fenced", partition, offset));
+        var compacted = cluster.walnut().compact(Groups.LOG_NAME);
+        assertThat(compacted.compactedRecords()).isGreaterThanOrEqualTo(19);
+
+        cluster.walnut().fence(Groups.LOG_NAME, compacted.writerEpoch() + 1);
+        commit(admin, "fenced-too", partition, 5);
+        assertThat(cluster.walnut().details(Groups.LOG_NAME).writerEpoch()).isGreaterThan(compacted.writerEpoch() + 1);
+        assertThat(offsets(admin, "fenced")).containsEntry(partition, 20L);
+        assertThat(offsets(admin, "fenced-too")).containsEntry(partition, 5L);
+    }
+
+    private static KafkaConsumer<String, String> member(String group, String protocol) {
+        Map<String, Object> settings = new HashMap<>(Map.of(
+                "group.id",
+                group,
+                "group.protocol",
+                protocol,
+                "enable.auto.commit",
+                false,
+                "allow.auto.create.topics",
+                false));
+        if (protocol.equals("classic")) {
+            settings.put("heartbeat.interval.ms", 100);
+        }
+        return cluster.consumer(settings);
+    }
+
+    private static Set<TopicPartition> assignment(KafkaConsumer<String, String> consumer) {
+        assertThat(consumer.poll(Duration.ofMillis(20))).isEmpty();
+        return consumer.assignment();
+    }
+
+    private static void produce(TopicPartition partition, String... values) {
+        for (String value : values) {
+            cluster.walnut()
+                    .append(
+                            Topics.partitionLog(partition.topic(), partition.partition()),
+                            Record.of(value.getBytes(StandardCharsets.UTF_8)));
+        }
+    }
+}
