@@ -139,7 +139,15 @@ final class MetadataApi {
                     + AdminRequests.MAX_DESCRIBED + "; ask for topics by name, or give it permissions on fewer logs");
         }
         reserve(request, sizes.getCount(), sizes.getSum());
-        return access.visible(call).map(Found::of).toList();
+        List<Topic> listed = access.visible(call).toList();
+        // While an entry creates or deletes a topic, partition 0 is missing and the others look like plain logs.
+        if (listed.stream().anyMatch(Topic::plain)) {
+            AdminRequests.barrier(logs, call);
+        }
+        return listed.stream()
+                .filter(topic -> !topic.plain() || topics.find(topic.id()).isPresent())
+                .map(Found::of)
+                .toList();
     }
 
     private List<Found> named(KafkaRequest<MetadataRequest> request) throws ServiceException {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
@@ -44,6 +45,10 @@ final class TopicConfigs {
 
     /** Checks that the settings of a topic fit together, and returns the attributes for its first log. */
     static String toAttributes(Map<String, String> configs) {
+        if (Boolean.parseBoolean(configs.get(TopicConfig.REMOTE_LOG_STORAGE_ENABLE_CONFIG))) {
+            throw new InvalidConfigurationException(
+                    "Kafka's remote storage is not supported; remove remote.storage.enable");
+        }
         try {
             LogConfig.validate(configs);
         } catch (ConfigException e) {
