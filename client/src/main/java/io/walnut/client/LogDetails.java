@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +33,10 @@ public record LogDetails(
                 .toList();
         return new LogDetails(
                 LogInfo.of(log),
-                LogSettings.of(details.getSettings()),
+                // Nodes omit a lag of 0.
+                LogSettings.of(details.getSettings())
+                        .withMinCompactionLag(
+                                Duration.ofMillis(details.getSettings().getMinCompactionLagMs())),
                 details.getBytes(),
                 details.getWriterEpoch(),
                 cursors,

@@ -25,6 +25,7 @@ public final class LogSettings {
             .withIdleSeal(Duration.ZERO)
             .withCompactByKey(false)
             .withKeepDeletes(Duration.ZERO)
+            .withMinCompactionLag(Duration.ZERO)
             .withCompression(Compression.NONE)
             .withMaxRecordBytes(0)
             .withMaxBytesPerSecond(0)
@@ -103,6 +104,16 @@ public final class LogSettings {
     /** Returns how long deletes are kept, or 0 for 24 hours. */
     public long keepDeletesMs() {
         return values.getKeepDeletesMs();
+    }
+
+    /** Keeps each record out of compactions for this long after its append. Nodes of older releases ignore this setting. */
+    public LogSettings withMinCompactionLag(Duration time) {
+        return with(values.toBuilder().setMinCompactionLagMs(millis(time)));
+    }
+
+    /** Returns how long new records are kept out of compactions, or 0. */
+    public long minCompactionLagMs() {
+        return values.getMinCompactionLagMs();
     }
 
     /** Compresses the batches that are appended from now on. */

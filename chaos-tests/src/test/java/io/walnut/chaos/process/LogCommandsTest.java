@@ -57,7 +57,9 @@ class LogCommandsTest {
     void settingsOfALogAreSetShownAndChanged() throws Exception {
         walnut("log", "create", "events", "--max-age", "7d", "--max-bytes", "10GiB")
                 .expect(0);
-        JsonNode altered = json(walnut("log", "alter", "events", "--max-age", "none", "--seal-idle", "12h"));
+        JsonNode altered = json(
+                walnut("log", "alter", "events", "--max-age", "none", "--seal-idle", "12h", "--compaction-lag", "1m"));
+        assertThat(altered.get("compaction_lag_ms").asLong()).isEqualTo(60_000);
         assertThat(altered).isEqualTo(json(walnut("log", "describe", "events")));
         assertThat(altered.get("max_age_ms").isNull()).isTrue();
         assertThat(altered.get("max_bytes").asLong()).isEqualTo(10L << 30);

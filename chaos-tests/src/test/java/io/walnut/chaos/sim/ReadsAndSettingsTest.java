@@ -118,6 +118,16 @@ class ReadsAndSettingsTest {
     }
 
     @Test
+    void aCompactionLagProtectsNewRecordsUntilItIsRemoved() {
+        walnut.createLog("lagging", COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        walnut.append("lagging", put("a", "1"), put("a", "2"));
+        assertThat(walnut.compact("lagging").compactedRecords()).isZero();
+
+        walnut.alter("lagging", LogSettings.UNCHANGED.withMinCompactionLag(Duration.ZERO));
+        assertThat(walnut.compact("lagging").compactedRecords()).isEqualTo(1);
+    }
+
+    @Test
     void deletesAndExpiredRecordsGoWithoutACall() {
         walnut.createLog("sessions", COMPACTED.withKeepDeletes(Duration.ofMillis(1)));
         Instant yesterday = Instant.now().minus(Duration.ofDays(1)).truncatedTo(ChronoUnit.MILLIS);

@@ -61,6 +61,9 @@ final class LogMessages {
                 .setBytes(log.details().bytes())
                 .setWriterEpoch(log.details().writerEpoch())
                 .setCompactedRecords(log.compactedRecords());
+        if (policy.minCompactionLagMs() != 0) { // for older clients, an unknown field makes equal settings differ
+            answer.getSettingsBuilder().setMinCompactionLagMs(policy.minCompactionLagMs());
+        }
         long nowMs = System.currentTimeMillis();
         for (LogDescription.CursorLag each : log.cursors()) {
             CursorState state = each.state();

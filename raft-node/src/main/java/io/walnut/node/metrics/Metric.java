@@ -40,7 +40,10 @@ public enum Metric {
     WALNUT_RAFT_APPLIED_INDEX(CLUSTER, GAUGE, "Last entry that this node has applied."),
     WALNUT_LOGS(CLUSTER, GAUGE, "Named logs."),
     WALNUT_STATE_ITEMS(
-            CLUSTER, GAUGE, "Logs, cursors, producers, compacted ranges and batches that are in the heap.", "kind"),
+            CLUSTER,
+            GAUGE,
+            "Logs, cursors, producers, compacted ranges, batches and transactional ids that are in the heap.",
+            "kind"),
     WALNUT_STATE_HEAP_BYTES(CLUSTER, GAUGE, "Estimate of the heap that these items take.", "kind"),
     WALNUT_STATE_HEAP_LIMIT_BYTES(CLUSTER, GAUGE, "Heap that these items may take together on this node."),
     WALNUT_STATE_HEAP_REFUSED_TOTAL(CLUSTER, COUNTER, "Requests and compactions refused with HEAP_FULL."),

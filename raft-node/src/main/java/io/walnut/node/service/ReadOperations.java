@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Reads and tails logs, up to their {@linkplain #stableOffset stable offsets} unless the caller gives another end. Any member serves these operations. Thread-safe. */
+/**
+ * Reads and tails logs, up to their {@linkplain #stableOffset stable offsets} unless the caller gives another end. Any member serves
+ * these operations. Thread-safe.
+ */
 public final class ReadOperations {
     private final LogReplica replica;
     private final LogLookup lookup;

@@ -80,6 +80,21 @@ class HeapUsageTest {
         });
     }
 
+    @Test
+    void transactions() {
+        createLogs(1_000);
+        measure(
+                "transactional id of 16 characters",
+                ITEMS,
+                i -> apply(new Command.InitTransactions(NOW, name(i), 1, 1000L + i, null)));
+        measure("its open transaction and producer in one log", ITEMS, i -> {
+            long log = 1L + i % 1_000;
+            apply(new Command.JoinTransaction(NOW, name(i), new ProducerEpoch(1000L + i, 0), List.of(log)));
+            apply(new Command.Append(
+                    NOW, List.of(new AppendItem(log, 1000L + i, 0, 0, 1, 0, ByteBuffer.allocate(1)).inTransaction())));
+        });
+    }
+
     private void measure(String what, int count, IntConsumer add) {
         long usedBefore = LogIndexSizeTest.usedBytes();
         long estimatedBefore = index.heapUsage().bytes();

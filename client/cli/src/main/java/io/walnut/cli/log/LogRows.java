@@ -24,6 +24,7 @@ public final class LogRows {
         row.put("idle_seal_ms", orNull(details.settings().idleSealMs()));
         row.put("compact_by_key", details.settings().compactByKey());
         row.put("keep_deletes_ms", orNull(details.settings().keepDeletesMs()));
+        row.put("compaction_lag_ms", orNull(details.settings().minCompactionLagMs()));
         row.put("compacted_records", details.compactedRecords());
         row.put("compression", details.settings().compression().name().toLowerCase(Locale.ROOT));
         row.put("max_record_bytes", orNull(details.settings().maxRecordBytes()));

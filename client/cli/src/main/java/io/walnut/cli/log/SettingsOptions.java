@@ -59,6 +59,14 @@ public final class SettingsOptions {
     @Nullable
     Duration keepDeletes;
 
+    @Option(
+            names = "--compaction-lag",
+            paramLabel = "TIME",
+            converter = AgeConverter.class,
+            description = "Compact only records that are at least this old: 10m, 1d; none for all records.")
+    @Nullable
+    Duration compactionLag;
+
     @Option(names = "--compression", paramLabel = "CODEC", description = "Compress new batches: none, lz4 or zstd.")
     @Nullable
     Compression compression;
@@ -95,6 +103,7 @@ public final class SettingsOptions {
         settings = maxBytes == null ? settings : settings.withMaxBytes(maxBytes);
         settings = compactByKey == null ? settings : settings.withCompactByKey(compactByKey);
         settings = keepDeletes == null ? settings : settings.withKeepDeletes(keepDeletes);
+        settings = compactionLag == null ? settings : settings.withMinCompactionLag(compactionLag);
         settings = compression == null ? settings : settings.withCompression(compression);
         settings = maxRecordSize == null ? settings : settings.withMaxRecordBytes(maxRecordSize);
         settings = quotaBytes == null ? settings : settings.withMaxBytesPerSecond(quotaBytes);
