@@ -50,6 +50,9 @@ import org.jspecify.annotations.Nullable;
 public final class ProduceApi {
     private static final Duration LONGEST_DELAY = Duration.ofSeconds(20);
 
+    /** The largest batch of librdkafka, by default. */
+    private static final int MAX_RECORD_ERRORS = 10_000;
+
     private final NodeService service;
     private final Topics topics;
     private final ProduceErrors errors;
@@ -139,7 +142,9 @@ public final class ProduceApi {
                 Command.NO_EPOCH,
                 "",
                 (policy, maxBytes) -> KafkaBatchReader.transcode(
-                        bytes, new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes)));
+                        bytes,
+                        new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes),
+                        index -> markInvalid(response, index)));
         long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
         return appendWhenAdmitted(request.call(), batch, deadlineNanos).handle((receipt, failure) -> {
             if (failure != null) {
@@ -151,6 +156,13 @@ public final class ProduceApi {
                     .setLogStartOffset(startOffset)
                     .setLogAppendTimeMs(settings.logAppendTime() ? receipt.timestampMs() : -1);
         });
+    }
+
+    /** Lets the producer tell the invalid records of a refused batch from those that it can send again. */
+    private static void markInvalid(PartitionProduceResponse response, int index) {
+        if (response.recordErrors().size() < MAX_RECORD_ERRORS) {
+            response.recordErrors().add(new ProduceResponseData.BatchIndexAndErrorMessage().setBatchIndex(index));
+        }
     }
 
     private void authorizeTransaction(KafkaRequest<ProduceRequest> request, long producerId) throws ServiceException {

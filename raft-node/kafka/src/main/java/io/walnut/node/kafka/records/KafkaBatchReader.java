@@ -10,6 +10,7 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntConsumer;
 import java.util.zip.CRC32C;
 import org.apache.kafka.common.errors.UnsupportedCompressionTypeException;
 import org.apache.kafka.common.record.internal.CompressionType;
@@ -58,13 +59,19 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
 
     /** Checks and converts the one batch in a buffer. */
     public static NewBatch.Transcoded transcode(ByteBuffer bytes, Rules rules) throws ServiceException {
+        return transcode(bytes, rules, _ -> {});
+    }
+
+    /** Also reports the index of each record that lacks a required key, before it refuses the batch. */
+    public static NewBatch.Transcoded transcode(ByteBuffer bytes, Rules rules, IntConsumer onMissingKey)
+            throws ServiceException {
         DefaultRecordBatch batch = header(bytes);
         try {
             ByteBuffer body = bytes.slice()
                     .position(DefaultRecordBatch.RECORD_BATCH_OVERHEAD)
                     .slice();
-            ByteBuffer records =
-                    convert(batch, batch.isCompressed() ? decompress(batch, body, rules.maxBytes) : body, rules);
+            ByteBuffer records = convert(
+                    batch, batch.isCompressed() ? decompress(batch, body, rules.maxBytes) : body, rules, onMissingKey);
             CRC32C crc = new CRC32C();
             crc.update(records.duplicate());
             // Last, so that the new checksum cannot cover bytes that were altered after this check.
@@ -123,11 +130,13 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
         }
     }
 
-    private static ByteBuffer convert(DefaultRecordBatch batch, ByteBuffer body, Rules rules) throws ServiceException {
+    private static ByteBuffer convert(DefaultRecordBatch batch, ByteBuffer body, Rules rules, IntConsumer onMissingKey)
+            throws ServiceException {
         checkLength(body.remaining(), rules.maxBytes);
         int count = batch.countOrNull();
         BatchWriter out =
                 new BatchWriter(body.remaining() + Math.clamp((long) count * RECORD_GROWTH_BYTES, 0, body.remaining()));
+        int keyless = 0;
         while (body.hasRemaining()) {
             checkHeaderCount(body.duplicate());
             DefaultRecord record =
@@ -137,8 +146,8 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
                         "a record has the relative offset " + record.offset() + "; expected " + out.count());
             }
             if (rules.needsKeys && !record.hasKey()) {
-                throw ServiceException.invalid(
-                        "record " + (out.count() + 1) + " of the batch has no key, which a compacted topic needs");
+                keyless++;
+                onMissingKey.accept(out.count());
             }
             boolean hasTime = rules.keepsTimes && record.timestamp() != RecordBatch.NO_TIMESTAMP;
             out.add(
@@ -146,6 +155,10 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
                     record.value(),
                     headers(record),
                     hasTime ? record.timestamp() : BatchWriter.BATCH_TIME);
+        }
+        if (keyless > 0) {
+            throw ServiceException.invalid(
+                    "found no key in " + keyless + " of the batch's records; a compacted topic needs one in each");
         }
         long offsets = batch.nextOffset() - batch.baseOffset();
         if (out.count() != count || offsets != count) {

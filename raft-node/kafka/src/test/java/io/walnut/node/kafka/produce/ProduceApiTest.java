@@ -154,6 +154,18 @@ class ProduceApiTest {
     }
 
     @Test
+    void refusalNamesEachRecordWithoutAKey() throws Exception {
+        cluster.walnut().alter(topic, LogSettings.UNCHANGED.withCompactByKey(true));
+        var keyless = new SimpleRecord(new byte[1]);
+
+        assertThat(produce(node, topic, batch(keyless, record("k", "v"), keyless))
+                        .recordErrors())
+                .extracting(error -> error.batchIndex())
+                .containsExactly(0, 2);
+        assertThat(cluster.walnut().describe(topic).endOffset()).isZero();
+    }
+
+    @Test
     void refusalsHaveKafkasCodes() throws Exception {
         assertThat(errorOf(batch(record("k", "x".repeat(1 << 20))))).isEqualTo(Errors.MESSAGE_TOO_LARGE);
         assertThat(errorOf(MemoryRecords.EMPTY)).isEqualTo(Errors.INVALID_RECORD);
