@@ -16,6 +16,8 @@
   <logger name="org.apache.ratis" level="${WALNUT_RAFT_LOG_LEVEL:-ERROR}"/>
   <!-- The command reports a failed start in one line, so this stack trace is not needed. -->
   <logger name="org.apache.ratis.util.LifeCycle" level="${WALNUT_RAFT_LOG_LEVEL:-OFF}"/>
+  <!-- At INFO, it logs several lines for each member in each rebalance. -->
+  <logger name="org.apache.kafka.coordinator" level="${WALNUT_KAFKA_LOG_LEVEL:-WARN}"/>
   <!-- It reports clients that hang up, with a stack trace for each. -->
   <logger name="io.grpc.netty.shaded.io.grpc.netty.NettyServerHandler" level="ERROR"/>
   <!-- And this one each malformed message, which anyone can send without credentials. -->

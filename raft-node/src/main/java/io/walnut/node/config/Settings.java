@@ -304,6 +304,7 @@ final class Settings {
             "WALNUT_LOG_LEVEL",
             "WALNUT_LOG_FORMAT",
             "WALNUT_RAFT_LOG_LEVEL",
+            "WALNUT_KAFKA_LOG_LEVEL",
             "WALNUT_IMAGE",
             "WALNUT_TEST_KUBECONFIG");
 
