@@ -209,6 +209,10 @@ final class EmbeddedCoordinator implements AutoCloseable {
         return lifetime.await(request.apply(kafka).whenComplete((_, _) -> heap.add(-bytes)), source.cancelled());
     }
 
+    int maxBatchBytes() {
+        return log.maxBatchBytes();
+    }
+
     GroupHeap heap() {
         return heap;
     }

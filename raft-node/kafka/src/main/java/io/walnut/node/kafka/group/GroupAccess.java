@@ -16,9 +16,6 @@ import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AbstractRequest;
-import org.apache.kafka.coordinator.group.GroupCoordinatorConfig;
-import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Checks requests about groups. A group has the permissions of the name {@code _kafka/groups/GROUP}, and an offset also needs those
@@ -98,25 +95,6 @@ final class GroupAccess {
         Topic topic = found.get(name);
         boolean exists = topic != null && partition >= 0 && partition < topic.partitions();
         return error == Errors.NONE && !exists ? Errors.UNKNOWN_TOPIC_OR_PARTITION : error;
-    }
-
-    /** Like {@link #checkOffset}, and also checks that there is space for the offset. */
-    Errors checkCommit(
-            CallContext call,
-            Map<String, Topic> found,
-            GroupHeap heap,
-            OffsetCommitKey key,
-            @Nullable String metadata) {
-        Errors error = checkOffset(call, found, key.topic(), key.partition());
-        if (error != Errors.NONE) {
-            return error;
-        }
-        // The coordinator checks this too, but only after it has created the group, which no record would then account
-        // for.
-        if (metadata != null && metadata.length() > GroupCoordinatorConfig.OFFSET_METADATA_MAX_SIZE_DEFAULT) {
-            return Errors.OFFSET_METADATA_TOO_LARGE;
-        }
-        return heap.admitsOffset(key) ? Errors.NONE : Errors.INVALID_COMMIT_OFFSET_SIZE;
     }
 
     /** Makes a handler report the failures of the service layer with the codes that clients expect from a coordinator. */

@@ -13,8 +13,6 @@ import io.walnut.node.service.ServiceOperation;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
@@ -31,7 +29,6 @@ import org.apache.kafka.common.requests.OffsetCommitResponse;
 import org.apache.kafka.common.requests.OffsetFetchRequest;
 import org.apache.kafka.common.requests.OffsetFetchResponse;
 import org.apache.kafka.common.utils.internals.BufferSupplier;
-import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 
 /**
  * Commits and fetches offsets. The coordinator gets the id of each topic, so that it never returns an offset of an earlier topic of
@@ -63,26 +60,24 @@ final class OffsetApi {
         CallContext call = request.call();
         access.admitConsumer(call, data.groupId());
         EmbeddedCoordinator coordinator = groups.coordinator();
-        Map<String, Topic> found =
-                access.findTopics(call, data.topics().stream().map(topic -> topic.name()));
+        var offsets = new CommitCheck(
+                access,
+                coordinator,
+                call,
+                data.groupId(),
+                data.topics().stream().map(topic -> topic.name()));
         var response = OffsetCommitResponse.newBuilder(false);
         for (var topic : data.topics()) {
             topic.partitions().removeIf(partition -> {
-                var key = new OffsetCommitKey()
-                        .setGroup(data.groupId())
-                        .setTopic(topic.name())
-                        .setPartition(partition.partitionIndex());
-                Errors error = access.checkCommit(call, found, coordinator.heap(), key, partition.committedMetadata());
+                Errors error = offsets.check(topic.name(), partition.partitionIndex(), partition.committedMetadata());
                 if (error != Errors.NONE) {
-                    response.addPartition(Uuid.ZERO_UUID, key.topic(), key.partition(), error);
+                    response.addPartition(Uuid.ZERO_UUID, topic.name(), partition.partitionIndex(), error);
                 }
                 return error != Errors.NONE;
             });
         }
         data.topics().removeIf(topic -> topic.partitions().isEmpty());
-        data.topics()
-                .forEach(topic -> topic.setTopicId(
-                        Objects.requireNonNull(found.get(topic.name())).id()));
+        data.topics().forEach(topic -> topic.setTopicId(offsets.topicId(topic.name())));
         if (!data.topics().isEmpty()) {
             response.merge(
                     coordinator.ask(kafka -> kafka.commitOffsets(request.context(), data, BufferSupplier.NO_CACHING)));

@@ -2,7 +2,6 @@ package io.walnut.node.kafka.group;
 
 import static io.walnut.node.kafka.transaction.TransactionErrors.withTransactionErrors;
 
-import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.transaction.DelayedRequestGuard;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.KafkaRequest;
@@ -12,8 +11,6 @@ import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.TransactionOperations;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.TransactionInfo;
-import java.util.Map;
-import java.util.Objects;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.message.AddOffsetsToTxnRequestData;
 import org.apache.kafka.common.message.AddOffsetsToTxnResponseData;
@@ -24,7 +21,6 @@ import org.apache.kafka.common.requests.AddOffsetsToTxnRequest;
 import org.apache.kafka.common.requests.AddOffsetsToTxnResponse;
 import org.apache.kafka.common.requests.TxnOffsetCommitRequest;
 import org.apache.kafka.common.requests.TxnOffsetCommitResponse;
-import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 
 /** Commits offsets as part of a transaction. They are batches of that transaction in the group log. */
 final class TransactionalOffsetApi {
@@ -64,26 +60,24 @@ final class TransactionalOffsetApi {
         authorize(call, data.transactionalId(), data.groupId());
         EmbeddedCoordinator coordinator = groups.coordinator();
         verify(call, data.transactionalId(), producer).maybeThrow();
-        Map<String, Topic> found =
-                access.findTopics(call, data.topics().stream().map(topic -> topic.name()));
+        var offsets = new CommitCheck(
+                access,
+                coordinator,
+                call,
+                data.groupId(),
+                data.topics().stream().map(topic -> topic.name()));
         var response = TxnOffsetCommitResponse.newBuilder(false);
         for (var topic : data.topics()) {
             topic.partitions().removeIf(partition -> {
-                var key = new OffsetCommitKey()
-                        .setGroup(data.groupId())
-                        .setTopic(topic.name())
-                        .setPartition(partition.partitionIndex());
-                Errors error = access.checkCommit(call, found, coordinator.heap(), key, partition.committedMetadata());
+                Errors error = offsets.check(topic.name(), partition.partitionIndex(), partition.committedMetadata());
                 if (error != Errors.NONE) {
-                    response.addPartition(Uuid.ZERO_UUID, key.topic(), key.partition(), error);
+                    response.addPartition(Uuid.ZERO_UUID, topic.name(), partition.partitionIndex(), error);
                 }
                 return error != Errors.NONE;
             });
         }
         data.topics().removeIf(topic -> topic.partitions().isEmpty());
-        data.topics()
-                .forEach(topic -> topic.setTopicId(
-                        Objects.requireNonNull(found.get(topic.name())).id()));
+        data.topics().forEach(topic -> topic.setTopicId(offsets.topicId(topic.name())));
         if (!data.topics().isEmpty()) {
             try (var _ = guard.enter(request.context(), data.transactionalId(), producer)) {
                 response.merge(coordinator.commitInTransaction(request.context(), data));

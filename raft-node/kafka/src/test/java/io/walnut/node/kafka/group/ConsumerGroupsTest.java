@@ -12,6 +12,7 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.client.AppendCondition;
 import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.topic.Topics;
@@ -34,10 +35,16 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.common.GroupType;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.ConsumerGroupHeartbeatResponse;
+import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
+import org.apache.kafka.coordinator.group.GroupCoordinatorRecordSerde;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitValue;
+import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -194,6 +201,36 @@ class ConsumerGroupsTest {
                 .isEqualTo(Errors.UNKNOWN_TOPIC_OR_PARTITION);
         assertThat(errorOf(call(port, commitRequest("partly", "partly", 1, "x".repeat(4097)))))
                 .isEqualTo(Errors.OFFSET_METADATA_TOO_LARGE);
+    }
+
+    @Test
+    void commitThatExceedsABatchIsRefusedAsAWhole() {
+        createTopic(admin, "large", 150);
+        String group = "g".repeat(30_000);
+        assertThat(offsets(admin, group)).isEmpty();
+        assertThat(call(cluster.port(1, "kafka"), commitRequest(group, "large", 150, ""))
+                        .errorCounts())
+                .isEqualTo(Map.of(Errors.INVALID_COMMIT_OFFSET_SIZE, 150));
+        assertThat(offsets(admin, group)).isEmpty();
+    }
+
+    @Test
+    void offsetsOfABackupApplyUnderAnotherClusterId() {
+        TopicPartition partition = createTopic(admin, "restored", 1);
+        assertThat(offsets(admin, "restored")).isEmpty();
+        var topicIdThere = new Uuid(42, cluster.walnut().describe("restored/0").id());
+        var record = CoordinatorRecord.record(
+                new OffsetCommitKey().setGroup("restored").setTopic("restored"),
+                new ApiMessageAndVersion(new OffsetCommitValue().setOffset(8).setTopicId(topicIdThere), (short) 4));
+        var serde = new GroupCoordinatorRecordSerde();
+        long epoch = cluster.walnut().details(Groups.LOG_NAME).writerEpoch() + 1;
+        cluster.walnut()
+                .append(
+                        Groups.LOG_NAME,
+                        AppendCondition.writerEpoch(epoch),
+                        Record.of(serde.serializeKey(record), serde.serializeValue(record)));
+
+        assertThat(fetch(cluster, "restored", partition, true)).isEqualTo("8");
     }
 
     @Test

@@ -1,0 +1,159 @@
+package io.walnut.node.kafka.group;
+
+import static io.walnut.node.kafka.group.GroupRequests.begin;
+import static io.walnut.node.kafka.group.GroupRequests.call;
+import static io.walnut.node.kafka.group.GroupRequests.commit;
+import static io.walnut.node.kafka.group.GroupRequests.createTopic;
+import static io.walnut.node.kafka.group.GroupRequests.errorOf;
+import static io.walnut.node.kafka.group.GroupRequests.fetch;
+import static io.walnut.node.kafka.group.GroupRequests.fetchRequest;
+import static io.walnut.node.kafka.group.GroupRequests.get;
+import static io.walnut.node.kafka.group.GroupRequests.producer;
+import static io.walnut.node.kafka.group.GroupRequests.readCommitted;
+import static io.walnut.node.raft.LoopbackCluster.await;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.kafka.KafkaCluster;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.StreamSupport;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.GroupListing;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.OffsetFetchRequest;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+@Tag("full")
+class GroupFailoverTest {
+    private static KafkaCluster cluster;
+    private static Admin admin;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new KafkaCluster(directory, 3, Map.of());
+        admin = cluster.admin(Map.of());
+    }
+
+    @AfterAll
+    static void stop() {
+        admin.close();
+        cluster.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"classic", "consumer"})
+    void memberKeepsItsGenerationAndOffsets(String protocol) throws Exception {
+        TopicPartition partition = createTopic(admin, protocol, 1);
+        try (var consumer = cluster.consumer(
+                Map.of("group.id", protocol, "group.protocol", protocol, "enable.auto.commit", false))) {
+            consumer.subscribe(List.of(protocol));
+            await(
+                    "it has the partition",
+                    () -> consumer.poll(Duration.ofMillis(20)).isEmpty()
+                            && !consumer.assignment().isEmpty());
+            consumer.commitSync(Map.of(partition, new OffsetAndMetadata(1)));
+            ConsumerGroupMetadata before = consumer.groupMetadata();
+
+            replaceLeader();
+            assertThat(fetch(cluster, protocol, partition, false)).isEqualTo("1");
+            consumer.commitSync(Map.of(partition, new OffsetAndMetadata(2)));
+            assertThat(consumer.groupMetadata()).isEqualTo(before);
+            assertThat(get(admin.listGroups().all()))
+                    .extracting(GroupListing::groupId)
+                    .containsOnlyOnce(protocol);
+        }
+    }
+
+    @Test
+    void openTransactionsSurviveCompactionAndLeaderChanges() throws Exception {
+        TopicPartition kept = createTopic(admin, "kept", 1);
+        TopicPartition dropped = createTopic(admin, "dropped", 1);
+        commit(admin, "dropped", dropped, 1);
+        try (var committing = producer(cluster, "kept", 600_000);
+                var aborting = producer(cluster, "dropped", 600_000)) {
+            begin(aborting, dropped, 2);
+            begin(committing, kept, 2);
+            cluster.walnut().compact(Groups.LOG_NAME);
+            replaceLeader();
+            assertThat(fetch(cluster, "kept", kept, true)).isEqualTo("UNSTABLE_OFFSET_COMMIT");
+            assertThat(fetch(cluster, "dropped", dropped, false)).isEqualTo("1");
+
+            // These offsets lie behind those of the open transaction in the log.
+            committing.commitTransaction();
+            assertThat(fetch(cluster, "kept", kept, true)).isEqualTo("2");
+            begin(committing, kept, 3);
+
+            // Both end before the next leader has loaded its coordinator.
+            replaceLeader();
+            committing.commitTransaction();
+            aborting.abortTransaction();
+        }
+        cluster.walnut().compact(Groups.LOG_NAME);
+        assertThat(fetch(cluster, "kept", kept, true)).isEqualTo("3");
+        assertThat(fetch(cluster, "dropped", dropped, true)).isEqualTo("1");
+        assertThat(readCommitted(cluster, kept, 2)).containsExactly("2", "3");
+    }
+
+    @Test
+    void nextCoordinatorDeletesTheOffsetsOfATopicThatItNeverSaw() throws Exception {
+        TopicPartition partition = createTopic(admin, "unseen", 1);
+        commit(admin, "unseen", partition, 7);
+        replaceLeader();
+        cluster.walnut().delete("unseen/0");
+        cluster.walnut().createLog("unseen/0");
+
+        assertThat(fetch(cluster, "unseen", partition, true)).isEqualTo("-1");
+        await("the log has the delete", () -> {
+            try (var reader = cluster.walnut().read(Groups.LOG_NAME, 0)) {
+                return StreamSupport.stream(reader.spliterator(), false)
+                        .anyMatch(record -> record.isDelete()
+                                && new String(record.key().orElseThrow(), StandardCharsets.ISO_8859_1)
+                                        .contains("unseen"));
+            }
+        });
+    }
+
+    @Test
+    void onlyALeaderWithAMajorityAnswersWithOffsets() throws Exception {
+        TopicPartition partition = createTopic(admin, "majority", 1);
+        commit(admin, "majority", partition, 1);
+        int leader = cluster.leader();
+        List<Integer> followers = List.of(leader % 3 + 1, (leader + 1) % 3 + 1);
+        OffsetFetchRequest request = fetchRequest("majority", partition, false);
+        assertThat(errorOf(call(cluster.port(followers.getFirst(), "kafka"), request)))
+                .isEqualTo(Errors.NOT_COORDINATOR);
+
+        followers.forEach(cluster::stop);
+        try {
+            assertThat(errorOf(call(cluster.port(leader, "kafka"), request)))
+                    .isIn(Errors.NOT_COORDINATOR, Errors.COORDINATOR_NOT_AVAILABLE);
+            await("its coordinator has stopped", () -> cluster.metric(leader, "walnut_kafka_groups_heap_bytes") == 0);
+        } finally {
+            for (int follower : followers) {
+                cluster.start(follower);
+            }
+            cluster.awaitReady();
+        }
+        assertThat(fetch(cluster, "majority", partition, false)).isEqualTo("1");
+    }
+
+    private static void replaceLeader() throws Exception {
+        int old = cluster.leader();
+        cluster.stop(old);
+        assertThat(cluster.leader()).isNotEqualTo(old);
+        cluster.start(old);
+        cluster.awaitReady();
+    }
+}
