@@ -46,7 +46,7 @@ public enum Anomaly {
     CONDITION_BROKEN,
     /** An answer contradicts the order of the writer epochs. */
     FENCE_BROKEN,
-    /** The parts of an atomic call did not take effect together. */
+    /** The parts of an atomic call or a transaction did not take effect together. */
     NOT_ATOMIC,
     /** A cursor is not where its moves have put it. */
     CURSOR_BROKEN,
@@ -57,5 +57,13 @@ public enum Anomaly {
     /** Retention or compaction has left records that it must remove. */
     KEPT_TOO_LONG,
     /** Compaction has removed a record that it must keep. */
-    COMPACTED_WRONGLY
+    COMPACTED_WRONGLY,
+    /** A client read a record or an offset of a transaction that was aborted or still open. */
+    ABORTED_READ,
+    /** A consumer moved past a record without receiving it. */
+    CONSUMER_SKIPPED,
+    /** The position of a consumer, or the committed offset of a group, returned to an earlier value. */
+    OFFSET_WENT_BACK,
+    /** A group has an offset that no member committed. */
+    PHANTOM_OFFSET
 }

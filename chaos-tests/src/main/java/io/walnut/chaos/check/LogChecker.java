@@ -14,6 +14,7 @@ import static io.walnut.chaos.history.Fact.MAX_BYTES;
 import static io.walnut.chaos.history.Fact.MAX_RECORDS;
 import static io.walnut.chaos.history.Fact.START;
 
+import io.walnut.chaos.history.Fact;
 import io.walnut.chaos.history.Ids;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Append;
@@ -47,7 +48,7 @@ final class LogChecker {
     private long unseen; // number of records of appends with an unknown outcome that nobody saw
     private long toldEnd; // the highest end in any answer
     private boolean trimmed;
-    private boolean compacted; // missing records are left to CompactionRule
+    private boolean compacted; // missing records are left to CompactionRule or PartitionRule
     private boolean retained; // how far the start may move is left to RetentionRule
 
     private long operations;
@@ -78,7 +79,7 @@ final class LogChecker {
     }
 
     private void settings(Describe command) {
-        compacted |= command.has(KEEP_DELETES_MS);
+        compacted |= command.has(KEEP_DELETES_MS) || command.has(Fact.PARTITION);
         if (command.has(MAX_RECORDS) || command.has(MAX_BYTES) || command.has(MAX_AGE_MS)) {
             retained = true;
             starts.trimmedSince(Long.MAX_VALUE, command.call().invoked());
@@ -103,7 +104,8 @@ final class LogChecker {
     private void append(Append append) {
         order.invoked(append.firstId(), append.count());
         if (append.ordered()) {
-            order.inOrder(append.firstId());
+            // A Kafka producer continues after a send that failed.
+            order.inOrder(append.firstId(), append.has(Fact.PARTITION));
         }
         switch (append.call().outcome()) {
             case FAIL -> failed.add(append);

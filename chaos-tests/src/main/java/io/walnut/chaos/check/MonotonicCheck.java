@@ -20,6 +20,11 @@ final class MonotonicCheck {
         points.add(new Point(operation, value, value, operation.call().returned()));
     }
 
+    /** Adds that the number was within these bounds at some moment of a call. */
+    void sawBetween(Operation operation, long least, long most) {
+        points.add(new Point(operation, least, most, operation.call().returned()));
+    }
+
     /** Adds that the number had reached this value when a call returned. */
     void reached(Operation operation, long value) {
         points.add(new Point(operation, value, Long.MAX_VALUE, operation.call().returned()));

@@ -48,8 +48,13 @@ final class Rules {
     }
 
     void judge() {
+        List<List<Operation>> partitions = new ArrayList<>();
         for (List<Operation> log : logs.values()) {
             log.sort(Comparator.comparingLong(operation -> operation.call().invoked()));
+            if (setting(log, Fact.PARTITION) != Operation.UNKNOWN) {
+                partitions.add(log);
+                continue;
+            }
             where(log, operation -> operation.has(EXPECTED)).forEach(this::checkCondition);
             new FencingRule(this, log).check();
             new CursorRule(this, log).check();
@@ -57,6 +62,7 @@ final class Rules {
             new CompactionRule(this, log).check();
         }
         new AtomicRule(this, logs).check();
+        new KafkaRules(this, partitions).check();
     }
 
     /** The end that a refusal names is checked like any other end, by {@link EndTimes}. */

@@ -25,6 +25,7 @@ final class VersionOrder {
     private final List<Longs> offsets = new ArrayList<>(); // by client and sequence number
     private final List<BitSet> invoked = new ArrayList<>(); // by client: sequence numbers that it tried to append
     private final BitSet ordered = new BitSet(); // clients that were promised the order of their batches
+    private final BitSet maySkip = new BitSet(); // ordered clients whose failed batches do not stop later ones
     private long end;
 
     VersionOrder(ViolationCollector findings) {
@@ -42,7 +43,8 @@ final class VersionOrder {
     }
 
     /** Adds that the client of this record was promised the order of its batches. */
-    void inOrder(long id) {
+    void inOrder(long id, boolean skipsFailed) {
+        maySkip.set(Ids.client(id), skipsFailed);
         ordered.set(Ids.client(id));
     }
 
@@ -162,7 +164,7 @@ final class VersionOrder {
                                 + ", which is at offset " + (to - 1),
                         WitnessMatcher.saw(to - 1, before),
                         WitnessMatcher.saw(offset, id));
-            } else if (missing != NONE && to >= complete) {
+            } else if (missing != NONE && to >= complete && !maySkip.get(client)) {
                 findings.add(
                         SKIPPED,
                         offset,

@@ -58,6 +58,10 @@ final class Runner {
         this.backend = ClusterBackends.named(options.backend());
         this.workload = Workloads.named(options.workload());
         this.faults = Faults.named(options.faults());
+        if (workload.usesKafka() && !backend.supportsKafka()) {
+            throw new IllegalArgumentException(
+                    "backend '" + backend.name() + "' has no Kafka port; choose another backend or workload");
+        }
         backend.missing().ifPresent(what -> {
             throw new IllegalArgumentException("backend '" + backend.name() + "' cannot run here: " + what);
         });
@@ -109,7 +113,8 @@ final class Runner {
     }
 
     private Ran run(RunDirectory directory, Interrupt interrupt, PrintWriter err) throws Exception {
-        try (Cluster cluster = backend.create(directory.cluster(), options.nodes(), options.seed())) {
+        try (Cluster cluster =
+                backend.create(directory.cluster(), options.nodes(), options.seed(), workload.usesKafka())) {
             List<Fault> possible =
                     faults.stream().filter(fault -> fault.possible(cluster)).toList();
             List<Fault> chosen = faults.stream()

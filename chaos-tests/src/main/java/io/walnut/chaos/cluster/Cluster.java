@@ -16,8 +16,13 @@ public interface Cluster extends AutoCloseable {
      * A node of the cluster.
      *
      * @param endpoint where clients connect, {@code host:port}
+     * @param kafkaEndpoint where Kafka clients connect; empty if the node has no Kafka port. The node's rack is its id
      */
-    record Node(String id, String endpoint) {}
+    record Node(String id, String endpoint, String kafkaEndpoint) {
+        public Node(String id, String endpoint) {
+            this(id, endpoint, "");
+        }
+    }
 
     /** Returns the name of the backend that created this cluster. */
     String kind();

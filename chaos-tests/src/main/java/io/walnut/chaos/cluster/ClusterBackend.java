@@ -20,13 +20,23 @@ public interface ClusterBackend {
     /** Returns the abilities of such a cluster, and the types of {@link Network.Trouble} that its network can make. */
     Set<Class<?>> abilities();
 
+    default boolean supportsKafka() {
+        return true;
+    }
+
     /**
      * Creates a cluster without starting its nodes.
      *
      * @param directory for everything that the cluster writes; absent or empty
      * @param seed of the cluster's random choices, such as some settings of its nodes
+     * @param kafka whether the nodes have a Kafka port; needs {@link #supportsKafka}
      */
-    Cluster create(Path directory, int nodes, long seed) throws IOException;
+    Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException;
+
+    /** Creates a cluster without Kafka ports. */
+    default Cluster create(Path directory, int nodes, long seed) throws IOException {
+        return create(directory, nodes, seed, false);
+    }
 
     /** Creates a cluster with the seed 0. */
     default Cluster create(Path directory, int nodes) throws IOException {

@@ -69,11 +69,11 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
         }
 
         @Override
-        public Cluster create(Path directory, int nodes, long seed) throws IOException {
+        public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
             ContainerImage.build();
             removeContainers(ResourcePrefix::orphan);
             ResourceCleanup.remove(ResourcePrefix::orphan);
-            return new ContainerCluster(directory.toAbsolutePath().normalize(), nodes, seed);
+            return new ContainerCluster(directory.toAbsolutePath().normalize(), nodes, seed, kafka);
         }
     }
 
@@ -82,7 +82,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
     private final WallClocks clocks = new WallClocks();
     private final Subnet subnet;
 
-    private ContainerCluster(Path directory, int size, long seed) throws IOException {
+    private ContainerCluster(Path directory, int size, long seed, boolean kafka) throws IOException {
         try {
             this.subnet = Subnet.create(prefix);
             links.add(CLIENTS, subnet.prefix() + "1");
@@ -99,8 +99,9 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
                 Commands.run("chown", USER + ":" + USER, disk.toString());
                 Path clock = home.resolve("clock");
                 clocks.add(id, clock);
-                Node node = new Node(id, address + ":" + CLIENT_PORT);
-                GenericContainer<?> container = container(id, address, peers, disk, clock, size, seed);
+                Node node = new Node(id, address + ":" + CLIENT_PORT, kafka ? address + ":" + KAFKA_PORT : "");
+                GenericContainer<?> container =
+                        container(id, address, peers, disk, clock, NodeSettings.isolated(size, seed, kafka));
                 members.put(id, new ContainerNode(docker, node, address, home, container));
             }
         } catch (IOException | RuntimeException e) {
@@ -139,7 +140,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
     }
 
     private GenericContainer<?> container(
-            String id, String address, String peers, Path disk, Path clock, int size, long seed) {
+            String id, String address, String peers, Path disk, Path clock, LocalCluster.Settings settings) {
         GenericContainer<?> container = new GenericContainer<>(DockerImageName.parse(ContainerImage.NAME))
                 .withNetwork(subnet.network())
                 .withLabels(Map.of(LABEL, prefix.name()))
@@ -148,6 +149,7 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
                         .withIpv4Address(address)
                         .withHostName(id))
                 .withEnv("WALNUT_NODE_ID", id)
+                .withEnv(NodeSettings.RACK_VARIABLE, id)
                 .withEnv("WALNUT_CLUSTER_ID", prefix.name())
                 .withEnv("WALNUT_PEERS", peers)
                 .waitingFor(new AbstractWaitStrategy() {
@@ -161,9 +163,9 @@ public final class ContainerCluster extends IsolatedCluster implements Processes
                     .withFileSystemBind(clock.toString(), CLOCK, BindMode.READ_WRITE)
                     .withEnv(WallClock.environment(Path.of(CLOCK)));
         }
-        LocalCluster.Settings settings = NodeSettings.of(size, seed);
+
         container.withEnv("WALNUT_HEAP", settings.heap());
-        container.withEnv(NodeSettings.environment(size));
+        container.withEnv(NodeSettings.environment(settings.nodes()));
         settings.config().forEach((key, value) -> container.withEnv(variable(key), value.toString()));
         return container;
     }

@@ -18,6 +18,7 @@ import java.util.stream.IntStream;
 abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits ContainerCluster, NamespaceCluster {
     static final int CLIENT_PORT = 7420;
     static final int PEER_PORT = 7421;
+    static final int KAFKA_PORT = 7423;
 
     final ResourcePrefix prefix = ResourcePrefix.acquire();
     final LinkRules links = new LinkRules();

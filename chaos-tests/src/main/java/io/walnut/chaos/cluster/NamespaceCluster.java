@@ -99,8 +99,8 @@ public final class NamespaceCluster extends IsolatedCluster {
         }
 
         @Override
-        public Cluster create(Path directory, int nodes, long seed) throws IOException {
-            return NamespaceCluster.create(directory, nodes, seed);
+        public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
+            return NamespaceCluster.create(directory, nodes, seed, kafka);
         }
     }
 
@@ -110,7 +110,7 @@ public final class NamespaceCluster extends IsolatedCluster {
     private final LinkProxies proxies;
     private int cuts;
 
-    private NamespaceCluster(Path directory, int size, long seed) throws IOException {
+    private NamespaceCluster(Path directory, int size, long seed, boolean kafka) throws IOException {
         try {
             List<String> ids = ids(size);
             this.namespaces = Namespaces.make(prefix, ids);
@@ -129,7 +129,8 @@ public final class NamespaceCluster extends IsolatedCluster {
             }
             links.add(CLIENTS, namespaces.clients());
             this.proxies = new LinkProxies(namespaces.clients(), PEER_PORT, addresses, namespaces::inside);
-            this.processes = new ProcessCluster(LocalCluster.create(directory, layouts, NodeSettings.of(size, seed)));
+            this.processes = new ProcessCluster(
+                    LocalCluster.create(directory, layouts, NodeSettings.isolated(size, seed, kafka)));
         } catch (IOException | RuntimeException e) {
             removeAfter(e);
             throw e;
@@ -141,9 +142,9 @@ public final class NamespaceCluster extends IsolatedCluster {
      *
      * @param directory absent or empty
      */
-    static NamespaceCluster create(Path directory, int size, long seed) throws IOException {
+    static NamespaceCluster create(Path directory, int size, long seed, boolean kafka) throws IOException {
         ResourceCleanup.remove(ResourcePrefix::orphan);
-        return new NamespaceCluster(directory.toAbsolutePath().normalize(), size, seed);
+        return new NamespaceCluster(directory.toAbsolutePath().normalize(), size, seed, kafka);
     }
 
     @Override

@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 public final class NodeSettings {
     public static final String HEAP_BATCHES = "index.heap-batches";
 
+    static final String RACK_VARIABLE = "WALNUT_KAFKA_RACK";
     private static final String JAVA_OPTIONS = "JDK_JAVA_OPTIONS";
     private static final int PROCESSORS_PER_NODE = 2;
 
@@ -16,6 +17,14 @@ public final class NodeSettings {
     /** Returns the settings of each node of a cluster of this size. */
     static LocalCluster.Settings of(int nodes, long seed) {
         return forAnyVersion(nodes).with(HEAP_BATCHES, heapBatches(seed));
+    }
+
+    /** Returns the settings of nodes that each have their own address. */
+    static LocalCluster.Settings isolated(int nodes, long seed, boolean kafka) {
+        LocalCluster.Settings settings = of(nodes, seed);
+        return kafka
+                ? settings.with("kafka.port", IsolatedCluster.KAFKA_PORT).with("tls.allow-plaintext", true)
+                : settings;
     }
 
     /**

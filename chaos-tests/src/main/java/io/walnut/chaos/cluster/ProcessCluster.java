@@ -5,6 +5,7 @@ import io.walnut.cli.local.NodeLayout;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -50,8 +51,9 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
         }
 
         @Override
-        public Cluster create(Path directory, int nodes, long seed) throws IOException {
-            return new ProcessCluster(LocalCluster.create(directory, NodeSettings.of(nodes, seed)));
+        public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
+            LocalCluster.Settings settings = NodeSettings.of(nodes, seed);
+            return new ProcessCluster(LocalCluster.create(directory, kafka ? settings.kafka() : settings));
         }
     }
 
@@ -71,7 +73,7 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
     /** Takes ownership of a cluster that has settings of its own. */
     public ProcessCluster(LocalCluster local) throws IOException {
         this.local = local;
-        this.nodes = local.nodes().stream().map(ProcessCluster::node).toList();
+        this.nodes = nodesOf(local);
         for (NodeLayout layout : local.nodes()) {
             clocks.add(layout.id(), clock(layout));
         }
@@ -81,8 +83,16 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
         return layout.directory().resolve("clock");
     }
 
-    private static Node node(NodeLayout layout) {
-        return new Node(layout.id(), layout.endpoint());
+    private static List<Node> nodesOf(LocalCluster local) throws IOException {
+        String[] kafka = local.kafkaEndpoints().split(",", -1);
+        List<Node> nodes = new ArrayList<>();
+        for (NodeLayout layout : local.nodes()) {
+            nodes.add(new Node(
+                    layout.id(),
+                    layout.endpoint(),
+                    kafka.length == local.nodes().size() ? kafka[nodes.size()] : ""));
+        }
+        return List.copyOf(nodes);
     }
 
     @Override
@@ -111,6 +121,9 @@ public final class ProcessCluster implements Cluster, Processes, DataFiles, Outp
     synchronized void start(Node node, Map<String, String> variables) throws IOException {
         if (!local.running(node.id())) {
             Map<String, String> environment = new HashMap<>(NodeSettings.environment(nodes.size()));
+            if (!node.kafkaEndpoint().isEmpty()) {
+                environment.put(NodeSettings.RACK_VARIABLE, node.id());
+            }
             environment.putAll(variables);
             if (!clocks.isEmpty()) {
                 environment.putAll(WallClock.environment(clock(local.node(node.id()))));

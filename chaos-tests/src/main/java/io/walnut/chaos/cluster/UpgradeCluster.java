@@ -49,8 +49,14 @@ public final class UpgradeCluster implements Cluster, Versions {
             return ABILITIES;
         }
 
+        /** The older version may not have a Kafka port. */
         @Override
-        public Cluster create(Path directory, int nodes, long seed) throws IOException {
+        public boolean supportsKafka() {
+            return false;
+        }
+
+        @Override
+        public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
             return new UpgradeCluster(
                     LocalCluster.create(directory, NodeSettings.forAnyVersion(nodes)),
                     Path.of(System.getenv(OLD_HOME)));

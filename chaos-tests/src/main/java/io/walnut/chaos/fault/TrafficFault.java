@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Disturbs a node at its client port: opens thousands of connections and hardly uses them, or sends bytes that are not a request.
+ * If the node has a Kafka port, the fault hits that port instead, because the clients of the run use it.
  *
  * <p>Not thread-safe: a run has one nemesis.
  */
@@ -23,6 +25,12 @@ final class TrafficFault extends NamedFault {
     private static final int LARGEST_GARBAGE = 64 * 1024;
     private static final long GARBAGE_EVERY_MS = 5;
     private static final byte[] PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
+
+    /** The start of a Metadata request of 1,000 bytes. */
+    private static final byte[] KAFKA_HEADER = kafkaHeader(1_000, 3, 1);
+
+    private static final int KAFKA_APIS = 70;
+    private static final int KAFKA_VERSIONS = 13;
 
     private final List<Socket> held = new ArrayList<>();
     private @Nullable Thread sender;
@@ -44,9 +52,11 @@ final class TrafficFault extends NamedFault {
     public List<String> begin(Cluster cluster, Random random) {
         Node node = NodeSelection.ONE.of(cluster, random).getFirst();
         InetSocketAddress address = address(node);
+        boolean kafka = !node.kafkaEndpoint().isEmpty();
+        byte[] opening = kafka ? KAFKA_HEADER : PREFACE;
         if (faultClass() == FaultClass.MALFORMED) {
             long seed = random.nextLong();
-            sender = Thread.ofPlatform().daemon().name("garbage").start(() -> send(address, new Random(seed)));
+            sender = Thread.ofPlatform().daemon().name("garbage").start(() -> send(address, kafka, new Random(seed)));
             return List.of(node.id());
         }
         for (int i = 0; i < FLOOD; i++) {
@@ -54,7 +64,7 @@ final class TrafficFault extends NamedFault {
                 Socket socket = connect(address);
                 held.add(socket);
                 if (i % 2 == 0) {
-                    socket.getOutputStream().write(PREFACE, 0, 1 + random.nextInt(PREFACE.length)); // and then nothing
+                    socket.getOutputStream().write(opening, 0, 1 + random.nextInt(opening.length)); // and then nothing
                 }
             } catch (IOException e) {
                 break; // the node may refuse further connections
@@ -64,10 +74,9 @@ final class TrafficFault extends NamedFault {
     }
 
     static InetSocketAddress address(Node node) {
-        int colon = node.endpoint().lastIndexOf(':');
-        return new InetSocketAddress(
-                node.endpoint().substring(0, colon),
-                Integer.parseInt(node.endpoint().substring(colon + 1)));
+        String endpoint = node.kafkaEndpoint().isEmpty() ? node.endpoint() : node.kafkaEndpoint();
+        int colon = endpoint.lastIndexOf(':');
+        return new InetSocketAddress(endpoint.substring(0, colon), Integer.parseInt(endpoint.substring(colon + 1)));
     }
 
     static Socket connect(InetSocketAddress address) throws IOException {
@@ -81,14 +90,26 @@ final class TrafficFault extends NamedFault {
         }
     }
 
-    /** Opens one connection after another and sends random bytes, or the HTTP/2 preface followed by frames of random bytes. */
-    private static void send(InetSocketAddress address, Random random) {
+    /** Returns the length and the header of a Kafka request without a client id. */
+    private static byte[] kafkaHeader(int bodyBytes, int api, int version) {
+        ByteBuffer header = ByteBuffer.allocate(2 * Integer.BYTES + 3 * Short.BYTES);
+        return header.putInt(header.capacity() - Integer.BYTES + bodyBytes)
+                .putShort((short) api)
+                .putShort((short) version)
+                .array();
+    }
+
+    /** Opens one connection after another and sends random bytes, half of the time after a valid start of the protocol. */
+    private static void send(InetSocketAddress address, boolean kafka, Random random) {
         while (!Thread.currentThread().isInterrupted()) {
             byte[] garbage = new byte[1 + random.nextInt(LARGEST_GARBAGE)];
             random.nextBytes(garbage);
             try (Socket socket = connect(address)) {
                 OutputStream out = socket.getOutputStream();
-                if (random.nextBoolean()) {
+                boolean validStart = random.nextBoolean();
+                if (validStart && kafka) {
+                    out.write(kafkaHeader(garbage.length, random.nextInt(KAFKA_APIS), random.nextInt(KAFKA_VERSIONS)));
+                } else if (validStart) {
                     out.write(PREFACE);
                     garbage[0] = 0; // keeps the length of the frame below the maximum
                     garbage[Math.min(garbage.length - 1, 3)] = (byte) random.nextInt(10); // an existing frame type

@@ -22,7 +22,7 @@ public enum Fact {
     FROM,
     /** Where a move puts the cursor. */
     TO,
-    /** Where the cursor is according to the answer. */
+    /** Where the cursor is according to the answer, or the offset of a Kafka consumer group. */
     POSITION,
     /** The epoch of the lease that a call has taken or used. */
     LEASE,
@@ -32,7 +32,7 @@ public enum Fact {
     KEY,
     /** Present if the records of a batch delete their keys. */
     DELETES,
-    /** How many offsets a read reported as compacted. */
+    /** How many offsets a read reported as compacted or aborted. */
     COMPACTED,
     /** Retention by count. */
     MAX_RECORDS,
@@ -43,7 +43,15 @@ public enum Fact {
     /** Compaction by key, which keeps deletes for this long. */
     KEEP_DELETES_MS,
     /** Present in the details of a log after the run, when retention has had time to catch up. */
-    SETTLED;
+    SETTLED,
+    /** Marks a call through the Kafka port. It is a number that identifies the call's log among all partitions of the run. */
+    PARTITION,
+    /** Identifies the Kafka transaction that a call belongs to. */
+    TRANSACTION,
+    /** Identifies the Kafka consumer group of the caller. */
+    CONSUMER_GROUP,
+    /** The {@link #PARTITION} of the record that an appended record was made from. {@link #FROM} is its offset. */
+    SOURCE;
 
     @Override
     public String toString() {

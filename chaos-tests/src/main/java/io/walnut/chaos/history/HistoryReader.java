@@ -232,6 +232,9 @@ public final class HistoryReader implements AutoCloseable {
         inRange("'from'", from, Long.MIN_VALUE, MOST_RECORDS);
         inRange("'before'", before, Long.MIN_VALUE, MOST_RECORDS);
         if (op.equals("append")) {
+            if (facts.containsKey(Fact.PARTITION) && count != 1) {
+                throw wrong("'count' is " + count + "; expected 1 in an append with the fact 'partition'");
+            }
             inRange("'client'", client, 0, LARGEST_CLIENT);
             inRange("'sequence'", sequence, 0, MOST_RECORDS - Math.max(count, 0));
         }

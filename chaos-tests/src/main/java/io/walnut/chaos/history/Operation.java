@@ -150,6 +150,14 @@ public sealed interface Operation {
         RELEASE,
         MOVE,
         COMPACT,
+        /** Commits a Kafka transaction. */
+        COMMIT,
+        /** Aborts a Kafka transaction. */
+        ABORT,
+        /** Commits the offset of a Kafka consumer group, at once or as part of a transaction. */
+        COMMIT_OFFSET,
+        /** Asks for the committed offset of a Kafka consumer group. */
+        FETCH_OFFSET,
         /** Not a call, and about no log: the wall clock of a node may have been wrong during this time. */
         WRONG_CLOCK;
 

@@ -39,6 +39,10 @@ final class ReportText {
             case NOT_EXACTLY_ONCE -> "The results of a worker do not match the moves of its cursor";
             case KEPT_TOO_LONG -> "Retention or compaction has left records that it must remove";
             case COMPACTED_WRONGLY -> "Compaction has removed a record that it must keep";
+            case ABORTED_READ -> "A client read from a transaction that was not committed";
+            case CONSUMER_SKIPPED -> "A consumer moved past a record without receiving it";
+            case OFFSET_WENT_BACK -> "A position or a committed offset returned to an earlier value";
+            case PHANTOM_OFFSET -> "A group has an offset that no member committed";
         };
     }
 

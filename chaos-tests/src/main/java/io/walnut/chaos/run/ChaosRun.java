@@ -40,6 +40,8 @@ public final class ChaosRun {
     private static final Duration QUIET = Duration.ofSeconds(2);
     private static final Duration DEADLINE = Duration.ofSeconds(5);
     private static final Duration LAST_DEADLINE = Duration.ofSeconds(60);
+    private static final Duration PROGRESS_TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration PROGRESS_POLL = Duration.ofMillis(100);
 
     /**
      * Options of a run.
@@ -160,6 +162,7 @@ public final class ChaosRun {
     private final Cluster cluster;
     private final Settings settings;
     private final Path directory;
+    private final Duration progressTimeout;
     private List<String> logs;
     private volatile Phase phase = Phase.STARTING;
     private volatile boolean stopped;
@@ -172,6 +175,11 @@ public final class ChaosRun {
      * @param directory where the history and the faults are written
      */
     public ChaosRun(Cluster cluster, Settings settings, Path directory) {
+        this(cluster, settings, directory, PROGRESS_TIMEOUT);
+    }
+
+    ChaosRun(Cluster cluster, Settings settings, Path directory, Duration progressTimeout) {
+        this.progressTimeout = progressTimeout;
         this.cluster = cluster;
         this.settings = settings;
         this.directory = directory;
@@ -197,14 +205,15 @@ public final class ChaosRun {
         String brokenOff = "";
         Recorder records;
         Nemesis injector;
-        try (HistoryWriter history = new HistoryWriter(file)) {
+        try (HistoryWriter history = new HistoryWriter(file);
+                KafkaClientLog _ = settings.workload.usesKafka() ? new KafkaClientLog(directory) : null) {
             records = new Recorder(history);
             injector = new Nemesis(cluster, faults, settings.seed, settings.faultEvery, records::now);
             recorder = records;
             nemesis = injector;
             try {
                 try (StatusMonitor _ = new StatusMonitor(cluster, records)) {
-                    underFaults(records, injector, faultFile);
+                    brokenOff = underFaults(records, injector, faultFile);
                     start();
                 }
                 readAll(records);
@@ -284,16 +293,23 @@ public final class ChaosRun {
                         injector.injected().size());
     }
 
-    private void underFaults(Recorder records, Nemesis injector, FaultFile faultFile) throws Exception {
+    /** Returns a message if some clients have stalled, and otherwise an empty string. */
+    private String underFaults(Recorder records, Nemesis injector, FaultFile faultFile) throws Exception {
         try (Walnut walnut = client(LAST_DEADLINE)) {
-            logs = settings.workload.createLogs(walnut, records, logs);
+            logs = settings.workload.createLogs(walnut, cluster.nodes(), records, logs);
         }
         phase = Phase.RUNNING;
         Clients.Settings workload = new Clients.Settings(
-                settings.workload, settings.processes, logs, cluster.nodes(), settings.pace, settings.seed);
+                settings.workload,
+                settings.workload.clients(settings.processes),
+                logs,
+                cluster.nodes(),
+                settings.pace,
+                settings.seed);
         try (Clients clients = new Clients(workload, () -> client(DEADLINE), records)) {
+            String stall = awaitProgress(records, clients, "before the first fault");
             long end = records.now() + settings.time.toNanos();
-            while (records.now() < end && !stopped) {
+            while (records.now() < end && !stopped && stall.isEmpty()) {
                 if (settings.hold == null) {
                     injector.period();
                 } else {
@@ -302,8 +318,34 @@ public final class ChaosRun {
                 faultFile.write(injector.injected());
             }
             phase = Phase.HEALING;
+            if (stall.isEmpty()) {
+                stall = awaitProgress(records, clients, "after all faults were healed");
+            }
             clients.stop();
+            return stall;
         }
+    }
+
+    /** Waits until each activity of the workload has succeeded once more. Returns a message if one has not, or else an empty string. */
+    private String awaitProgress(Recorder records, Clients clients, String when)
+            throws IOException, InterruptedException {
+        List<String> stalled =
+                new ArrayList<>(settings.workload.activities(cluster.nodes().size()));
+        if (stalled.isEmpty() || stopped) {
+            return "";
+        }
+        start();
+        long since = records.now();
+        while (!stalled.isEmpty() && !stopped && !clients.failed()) {
+            if (records.now() - since > progressTimeout.toNanos()) {
+                ThreadDumps.ask(cluster);
+                return "no progress for " + progressTimeout.toSeconds() + " s " + when + ": "
+                        + String.join(", ", stalled);
+            }
+            Thread.sleep(PROGRESS_POLL);
+            stalled.removeIf(activity -> records.progressedSince(activity, since));
+        }
+        return "";
     }
 
     private void readAll(Recorder records) throws IOException, InterruptedException {
@@ -313,7 +355,7 @@ public final class ChaosRun {
         phase = Phase.READING;
         try (Walnut walnut = client(LAST_DEADLINE)) {
             awaitQuiet(walnut);
-            settings.workload.finish(walnut, records);
+            settings.workload.finish(walnut, cluster.nodes(), records);
             FinalReader reads = new FinalReader(walnut, records, LAST_DEADLINE);
             for (String log : logs) {
                 for (Cluster.Node node : cluster.nodes()) {

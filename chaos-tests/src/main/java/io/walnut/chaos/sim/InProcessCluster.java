@@ -40,8 +40,8 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
 
     private static final String LOOPBACK = "127.0.0.1";
 
-    /** Ports per node: for clients, for other nodes, and for HTTP. */
-    private static final int PORTS = 3;
+    /** Ports per node: for clients, for other nodes, for HTTP, and for Kafka clients. */
+    private static final int PORTS = 4;
 
     private static final Duration POLL = Duration.ofMillis(10);
 
@@ -74,9 +74,9 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         }
 
         @Override
-        public Cluster create(Path directory, int nodes, long seed) throws IOException {
+        public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
             InProcessCluster cluster = new InProcessCluster(
-                    directory, nodes, seed, Map.of(NodeSettings.HEAP_BATCHES, NodeSettings.heapBatches(seed)));
+                    directory, nodes, seed, Map.of(NodeSettings.HEAP_BATCHES, NodeSettings.heapBatches(seed)), kafka);
             cluster.log = new NodeLog(directory.resolve("nodes.log"));
             return cluster;
         }
@@ -85,6 +85,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     private final SimNet net;
     private final DelayedExecutor delayed = new DelayedExecutor();
     private final Map<String, ClientRelay> relays = new LinkedHashMap<>();
+    private final Map<String, ClientRelay> kafkaRelays = new LinkedHashMap<>();
     private final Map<String, InProcessNode> members = new LinkedHashMap<>();
 
     /** Null if the nodes write to the normal log of the process. */
@@ -97,6 +98,11 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
      * @param config additional configuration of every node, with keys such as {@code raft.election-timeout}
      */
     public InProcessCluster(Path directory, int size, long seed, Map<String, String> config) throws IOException {
+        this(directory, size, seed, config, false);
+    }
+
+    private InProcessCluster(Path directory, int size, long seed, Map<String, String> config, boolean kafka)
+            throws IOException {
         if (size < 1 || size > MOST_NODES) {
             throw new IllegalArgumentException(
                     "a cluster in one process has 1 to " + MOST_NODES + " nodes, not " + size);
@@ -106,7 +112,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         ExitUtils.disableSystemExit();
         this.net = new SimNet(seed);
         try {
-            addMembers(home, size, config);
+            addMembers(home, size, config, kafka);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -124,7 +130,7 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         return absolute;
     }
 
-    private void addMembers(Path home, int size, Map<String, String> config) throws IOException {
+    private void addMembers(Path home, int size, Map<String, String> config, boolean kafka) throws IOException {
         List<Integer> ports = FreePorts.onLoopback(PORTS * size);
         List<String> peers = new ArrayList<>();
         for (int i = 0; i < size; i++) {
@@ -146,6 +152,12 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
                     "client.port", ports.get(first).toString(),
                     "peer.port", ports.get(first + 1).toString(),
                     "http.port", ports.get(first + 2).toString()));
+            if (kafka) {
+                kafkaRelays.put(id, new ClientRelay(id, ports.get(first + 3), net));
+                all.put("kafka.port", ports.get(first + 3).toString());
+                all.put("kafka.address", kafkaEndpoint(id));
+                all.put("kafka.rack", id);
+            }
             all.putIfAbsent("wal.segment-size", "16MiB"); // the minimum
             try {
                 members.put(
@@ -165,8 +177,13 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
     public List<Node> nodes() {
         return relays.entrySet().stream()
                 .map(each ->
-                        new Node(each.getKey(), LOOPBACK + ":" + each.getValue().port()))
+                        new Node(each.getKey(), LOOPBACK + ":" + each.getValue().port(), kafkaEndpoint(each.getKey())))
                 .toList();
+    }
+
+    private String kafkaEndpoint(String id) {
+        ClientRelay relay = kafkaRelays.get(id);
+        return relay == null ? "" : LOOPBACK + ":" + relay.port();
     }
 
     @Override
@@ -246,6 +263,9 @@ public final class InProcessCluster implements Cluster, Network, Restarts, DataF
         delayed.close();
         members.values().forEach(InProcessNode::close);
         for (ClientRelay relay : relays.values()) {
+            relay.close();
+        }
+        for (ClientRelay relay : kafkaRelays.values()) {
             relay.close();
         }
         if (log != null) {

@@ -14,6 +14,8 @@ import java.util.function.Supplier;
 
 /** Runs the clients of a workload, each on its own thread. */
 public final class Clients implements AutoCloseable {
+    private static final long CLOSE_SECONDS = 10;
+
     private final ExecutorService threads = Executors.newThreadPerTaskExecutor(
             Thread.ofPlatform().daemon().name("workload-", 0).factory());
     private final CountDownLatch stop = new CountDownLatch(1);
@@ -72,9 +74,20 @@ public final class Clients implements AutoCloseable {
         }
     }
 
+    /** Returns whether a client has ended before {@link #stop}, which then throws its failure. */
+    public boolean failed() {
+        return running.stream().anyMatch(Future::isDone);
+    }
+
+    /** Interrupts the clients, and gives them time to record the calls that were in progress. */
     @Override
     public void close() {
         stop.countDown();
         threads.shutdownNow();
+        try {
+            threads.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

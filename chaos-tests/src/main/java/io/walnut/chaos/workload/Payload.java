@@ -40,7 +40,12 @@ public final class Payload {
     static Record keyed(Record plain, long key, boolean delete) {
         byte[] bytes = Long.toString(key).getBytes(UTF_8);
         return (delete ? Record.delete(bytes) : Record.of(bytes, plain.value()))
-                .withHeaders(Header.of(key + "/" + delete, plain.value()));
+                .withHeaders(Header.of(headerName(Long.toString(key), delete), plain.value()));
+    }
+
+    /** Returns the name of the first header of a record with a key. */
+    public static String headerName(String key, boolean delete) {
+        return key + "/" + delete;
     }
 
     /** Returns the id of a plain or {@link #keyed} record, or {@link Ids#ALTERED}. */
@@ -49,7 +54,7 @@ public final class Payload {
             return id(record.value());
         }
         Header header = record.headers().getFirst();
-        boolean intact = header.name().equals(new String(record.key().get(), UTF_8) + "/" + record.isDelete())
+        boolean intact = header.name().equals(headerName(new String(record.key().get(), UTF_8), record.isDelete()))
                 && (record.isDelete() || Arrays.equals(record.value(), header.value()));
         return intact ? id(header.value()) : Ids.ALTERED;
     }

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Collects records in the order in which they arrive, and merges those with consecutive offsets and ids into one run. */
-final class RecordRuns {
+public final class RecordRuns {
     private final List<Run> runs = new ArrayList<>();
     private long compacted;
     private boolean keyed;
@@ -23,19 +23,23 @@ final class RecordRuns {
     private long to;
 
     void add(StoredRecord record) {
-        long id = Payload.idOf(record.record());
+
         keyed |= record.key().isPresent();
+        add(record.offset(), Payload.idOf(record.record()));
+    }
+
+    public void add(long offset, long id) {
         records++;
-        to = record.offset() + 1;
+        to = offset + 1;
         Run last = runs.isEmpty() ? null : runs.getLast();
         if (last != null
                 && id != Ids.ALTERED
                 && last.firstId() != Ids.ALTERED
-                && last.endOffset() == record.offset()
+                && last.endOffset() == offset
                 && last.firstId() + last.count() == id) {
             runs.set(runs.size() - 1, new Run(last.offset(), last.firstId(), last.count() + 1));
         } else {
-            runs.add(new Run(record.offset(), id, 1));
+            runs.add(new Run(offset, id, 1));
         }
     }
 
@@ -57,7 +61,7 @@ final class RecordRuns {
         return to;
     }
 
-    long records() {
+    public long records() {
         return records;
     }
 
@@ -70,7 +74,7 @@ final class RecordRuns {
         return runs.isEmpty() && compacted == 0;
     }
 
-    List<Run> list() {
+    public List<Run> list() {
         return runs;
     }
 }

@@ -4,6 +4,8 @@ import io.walnut.chaos.history.HistoryWriter;
 import io.walnut.chaos.history.Operation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -15,6 +17,7 @@ public final class Recorder {
     private final LongAdder acknowledged = new LongAdder();
     private final AtomicInteger processes = new AtomicInteger();
     private final AtomicInteger groups = new AtomicInteger();
+    private final Map<String, Long> lastProgress = new ConcurrentHashMap<>();
 
     public Recorder(HistoryWriter history) {
         this.history = history;
@@ -30,8 +33,8 @@ public final class Recorder {
         return processes.incrementAndGet();
     }
 
-    /** Returns a number that no other atomic call of the run has. */
-    int newGroup() {
+    /** Returns a number that no other atomic call or transaction of the run has. */
+    public int newGroup() {
         return groups.incrementAndGet();
     }
 
@@ -45,6 +48,16 @@ public final class Recorder {
         } catch (IOException e) {
             throw new UncheckedIOException("cannot write the history", e);
         }
+    }
+
+    /** Notes that one of the {@link Workload#activities} has just succeeded. */
+    public void progress(String activity) {
+        lastProgress.put(activity, now());
+    }
+
+    /** Returns whether an activity has succeeded since this time. */
+    public boolean progressedSince(String activity, long time) {
+        return lastProgress.getOrDefault(activity, Long.MIN_VALUE) >= time;
     }
 
     public long operations() {

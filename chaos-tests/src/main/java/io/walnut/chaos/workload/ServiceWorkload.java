@@ -6,6 +6,7 @@ import static io.walnut.chaos.history.Fact.MAX_BYTES;
 import static io.walnut.chaos.history.Fact.MAX_RECORDS;
 import static io.walnut.chaos.history.Fact.SETTLED;
 
+import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.history.Fact;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Action;
@@ -96,7 +97,7 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
     }
 
     @Override
-    public List<String> createLogs(Walnut walnut, Recorder recorder, List<String> suggested) {
+    public List<String> createLogs(Walnut walnut, List<Cluster.Node> nodes, Recorder recorder, List<String> suggested) {
         for (String log : logs()) {
             RecordedProcess caller = RecordedProcess.of(recorder, log);
             long invoked = caller.now();
@@ -134,7 +135,7 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
     }
 
     @Override
-    public void finish(Walnut walnut, Recorder recorder) throws InterruptedException {
+    public void finish(Walnut walnut, List<Cluster.Node> nodes, Recorder recorder) throws InterruptedException {
         for (String each : logs()) {
             ServiceLog log = new ServiceLog(walnut, recorder, each, new Random(0));
             for (int second = 0; second < SETTLE_SECONDS && isDue(walnut.details(each)); second++) {

@@ -2,6 +2,7 @@ package io.walnut.chaos.workload;
 
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.client.Walnut;
+import java.io.IOException;
 import java.util.List;
 import java.util.Random;
 
@@ -13,14 +14,31 @@ public interface Workload {
     /** Returns a description in one sentence. */
     String text();
 
+    /** Returns whether the nodes need a Kafka port. */
+    default boolean usesKafka() {
+        return false;
+    }
+
+    /** Returns the number of clients. */
+    default int clients(int suggested) {
+        return suggested;
+    }
+
+    /** Returns what the clients must report to {@link Recorder#progress}, both before the first fault and after the last one. */
+    default List<String> activities(int nodes) {
+        return List.of();
+    }
+
     /** Creates the logs of a run and returns their names. A workload may use others than the suggested ones. */
-    default List<String> createLogs(Walnut walnut, Recorder recorder, List<String> suggested) {
+    default List<String> createLogs(Walnut walnut, List<Cluster.Node> nodes, Recorder recorder, List<String> suggested)
+            throws IOException, InterruptedException {
         suggested.forEach(walnut::createLogIfAbsent);
         return suggested;
     }
 
     /** Called when the clients have stopped and all faults are healed. Afterwards the logs must not change by themselves. */
-    default void finish(Walnut walnut, Recorder recorder) throws InterruptedException {}
+    default void finish(Walnut walnut, List<Cluster.Node> nodes, Recorder recorder)
+            throws IOException, InterruptedException {}
 
     /** Creates one client. */
     Client client(Context context);

@@ -1,5 +1,6 @@
 package io.walnut.chaos.workload;
 
+import io.walnut.chaos.workload.kafka.KafkaWorkload;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -8,7 +9,7 @@ public final class Workloads {
     private static final List<Workload> SINGLE =
             List.of(new AppendReadWorkload(), new TailWorkload(), new PipelineWorkload(), new TrimWorkload());
     private static final List<Workload> ALL = Stream.of(
-                    SINGLE, List.of(new MixedWorkload(SINGLE)), ServiceWorkload.all())
+                    SINGLE, List.of(new MixedWorkload(SINGLE)), ServiceWorkload.all(), List.of(new KafkaWorkload()))
             .<Workload>flatMap(List::stream)
             .toList();
 

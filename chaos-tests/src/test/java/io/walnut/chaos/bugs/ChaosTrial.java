@@ -41,7 +41,12 @@ final class ChaosTrial {
                 PACE,
                 List.of());
         ChaosRun.Result run;
-        try (Cluster cluster = ClusterBackends.named(args[2]).create(directory.resolve("cluster"), NODES, seed)) {
+        try (Cluster cluster = ClusterBackends.named(args[2])
+                .create(
+                        directory.resolve("cluster"),
+                        NODES,
+                        seed,
+                        settings.workload().usesKafka())) {
             run = new ChaosRun(cluster, settings, directory).run();
         }
         if (!run.skipped().isEmpty()) {

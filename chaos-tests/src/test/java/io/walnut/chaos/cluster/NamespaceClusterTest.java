@@ -64,7 +64,7 @@ class NamespaceClusterTest {
     }
 
     private static void make() throws Exception {
-        cluster = NamespaceCluster.create(scratch.resolve("cluster"), 3, 1);
+        cluster = NamespaceCluster.create(scratch.resolve("cluster"), 3, 1, false);
         for (Node node : cluster.nodes()) {
             sockets.put(node.id(), open(node, () -> new DatagramSocket(PORT, address(node.id()))));
         }
@@ -377,7 +377,7 @@ class NamespaceClusterTest {
                 .start();
         assertThat(taken(dead)).hasSize(5); // two namespaces, a link, a loop device, a mount
 
-        NamespaceCluster.create(scratch.resolve("next"), 1, 1).close();
+        NamespaceCluster.create(scratch.resolve("next"), 1, 1, false).close();
 
         assertThat(node.waitFor()).isNotZero();
         assertThat(taken(dead)).isEmpty();
@@ -391,7 +391,8 @@ class NamespaceClusterTest {
         Files.writeString(directory.resolve("n2"), "a file where a directory should be");
         ResourcePrefix next = ResourcePrefix.acquire();
         ResourcePrefix.release(next);
-        assertThatThrownBy(() -> NamespaceCluster.create(directory, 3, 1)).hasMessageContaining("n2");
+        assertThatThrownBy(() -> NamespaceCluster.create(directory, 3, 1, false))
+                .hasMessageContaining("n2");
         assertThat(directory.resolve("n1").resolve(next.name() + "-n1.img")).exists();
         assertThat(taken(next)).isEmpty();
     }
