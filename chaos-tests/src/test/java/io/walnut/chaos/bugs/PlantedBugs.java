@@ -1,8 +1,10 @@
 package io.walnut.chaos.bugs;
 
+import static io.walnut.chaos.check.Anomaly.ABORTED_READ;
 import static io.walnut.chaos.check.Anomaly.ALTERED;
 import static io.walnut.chaos.check.Anomaly.COMPACTED_WRONGLY;
 import static io.walnut.chaos.check.Anomaly.CONDITION_BROKEN;
+import static io.walnut.chaos.check.Anomaly.CONSUMER_SKIPPED;
 import static io.walnut.chaos.check.Anomaly.DIVERGENT;
 import static io.walnut.chaos.check.Anomaly.DUPLICATE;
 import static io.walnut.chaos.check.Anomaly.FAILED_APPEND_IS_THERE;
@@ -13,6 +15,8 @@ import static io.walnut.chaos.check.Anomaly.LEASE_BROKEN;
 import static io.walnut.chaos.check.Anomaly.LOST;
 import static io.walnut.chaos.check.Anomaly.NOT_ATOMIC;
 import static io.walnut.chaos.check.Anomaly.NOT_EXACTLY_ONCE;
+import static io.walnut.chaos.check.Anomaly.OFFSET_WENT_BACK;
+import static io.walnut.chaos.check.Anomaly.PHANTOM_OFFSET;
 import static io.walnut.chaos.check.Anomaly.REORDERED;
 import static io.walnut.chaos.check.Anomaly.REPLICAS_DIFFER;
 import static io.walnut.chaos.check.Anomaly.SILENT;
@@ -52,7 +56,7 @@ final class PlantedBugs {
     private PlantedBugs() {}
 
     static List<PlantedBug> all() {
-        return Stream.of(quiet(), services(), processes(), namespaces(), harness(), engine(), node())
+        return Stream.of(quiet(), services(), kafka(), processes(), namespaces(), harness(), engine(), node())
                 .flatMap(List::stream)
                 .toList();
     }
@@ -80,6 +84,23 @@ final class PlantedBugs {
                 bug("retention-off-by-one", QUIET.doing("retention"), TRIMMED_TOO_EARLY),
                 bug("newest-record-compacted", QUIET.doing("compaction"), COMPACTED_WRONGLY),
                 bug("results-without-their-move", QUIET.doing("take-process-append"), NOT_EXACTLY_ONCE));
+    }
+
+    /** One for each kind of violation that the Kafka workload looks for. */
+    private static List<PlantedBug> kafka() {
+        Chaos run = QUIET.on("in-process").doing("kafka").with(5, 5);
+        return List.of(
+                bug("kafka-commit-aborts", run, LOST),
+                bug("kafka-commit-in-one-partition", run, NOT_ATOMIC),
+                bug("kafka-open-transaction-read", run, ABORTED_READ),
+                bug("kafka-fenced-commit-acknowledged", run, FENCE_BROKEN),
+                bug("kafka-retry-stored-again", run, DUPLICATE),
+                bug("kafka-retry-overtaken", run, REORDERED),
+                bug("kafka-time-changed", run, ALTERED),
+                bug("kafka-fetch-skips-a-batch", run, CONSUMER_SKIPPED),
+                bug("kafka-offset-not-stored", run, OFFSET_WENT_BACK),
+                bug("kafka-offset-off-by-one", run, PHANTOM_OFFSET),
+                bug("kafka-results-without-offsets", run, NOT_EXACTLY_ONCE));
     }
 
     /** In clusters to which nothing happens. */
