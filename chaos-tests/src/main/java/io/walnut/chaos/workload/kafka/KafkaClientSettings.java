@@ -42,7 +42,10 @@ final class KafkaClientSettings {
         settings.put("enable.idempotence", true);
         settings.put("compression.type", CODECS.get(random.nextInt(CODECS.size())));
         settings.put("batch.size", random.nextBoolean() ? 1_024 : 16_384); // small batches fill the pipeline
-        settings.put("delivery.timeout.ms", random.nextBoolean() ? 3_000 : 30_000);
+        // When a batch expires outside a transaction, the client may renumber later batches that are already stored.
+        // No broker can recognise those duplicates.
+        settings.put(
+                "delivery.timeout.ms", transactionalId != null && random.nextBoolean() ? 3_000 : Integer.MAX_VALUE);
         settings.put("max.block.ms", CALL_TIMEOUT.toMillis());
         if (transactionalId != null) {
             settings.put("transactional.id", transactionalId);
