@@ -29,6 +29,7 @@ final class LogMaintenance implements AutoCloseable {
     private final RaftGroupNode group;
     private final GroupLeader leader;
     private final PageReader pages;
+    private final boolean servesKafka;
     private final ProducerExpiry producers;
     private final RetentionScheduler retention;
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
@@ -41,6 +42,7 @@ final class LogMaintenance implements AutoCloseable {
     LogMaintenance(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
         this.group = group;
         this.leader = leader;
+        this.servesKafka = config.kafka().enabled();
         this.pages = group.logs().pages();
         this.producers = new ProducerExpiry(
                 config.heap().producerIdleTime(),
@@ -82,7 +84,9 @@ final class LogMaintenance implements AutoCloseable {
     /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be rolled back. */
     private int neededStateVersion() {
         HeapUsage usage = leader.heap().usage();
-        if (group.logs().needsIndexFiles()
+        // A cluster without logs has nothing to roll back, and should not need all members for its first topic.
+        if ((servesKafka && group.logs().size() == 0)
+                || group.logs().needsIndexFiles()
                 || producers.needsUpgrade()
                 || leader.heap().smallestLimit().isStrainedByBatches(usage)) {
             return LogIndex.VERSION;
