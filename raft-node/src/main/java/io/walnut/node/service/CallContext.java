@@ -5,6 +5,7 @@ import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.Caller;
 import io.walnut.node.security.Principal;
 import io.walnut.node.service.ServiceException.Code;
+import java.time.Duration;
 import java.util.Locale;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -71,6 +72,16 @@ public final class CallContext {
     /** Returns a copy that has a description of the request for the audit log. The text must not contain records. */
     public CallContext withRequest(Supplier<String> description) {
         return new CallContext(name, caller, source, deadlineNanos, description);
+    }
+
+    /** Returns a copy whose deadline is at most this far away, for a protocol whose requests have none. */
+    public CallContext withTimeout(Duration timeout) {
+        return new CallContext(
+                name,
+                caller,
+                source,
+                OptionalLong.of(System.nanoTime() + Math.min(timeout.toNanos(), remainingNanos())),
+                request);
     }
 
     public Caller caller() {

@@ -10,6 +10,7 @@ import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.wal.logs.LogInfo;
+import java.time.Duration;
 import java.util.Optional;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
@@ -32,6 +33,9 @@ import org.apache.kafka.common.requests.OffsetsForLeaderEpochResponse;
 
 /** Answers ListOffsets and OffsetForLeaderEpoch, always after a read barrier. */
 public final class ListOffsetsApi {
+    /** For all searches by time in one request. Clients give up after 30 s by default. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(25);
+
     private final NodeService service;
     private final Topics topics;
 
@@ -46,7 +50,8 @@ public final class ListOffsetsApi {
     }
 
     private ListOffsetsResponse listOffsets(KafkaRequest<ListOffsetsRequest> request) throws ServiceException {
-        PartitionLookup lookup = confirmedLookup(request.call());
+        CallContext call = request.call().withTimeout(TIMEOUT);
+        PartitionLookup lookup = confirmedLookup(call);
         var data = new ListOffsetsResponseData();
         for (ListOffsetsTopic topic : request.body().topics()) {
             var ofTopic = new ListOffsetsTopicResponse().setName(topic.name());
@@ -65,7 +70,7 @@ public final class ListOffsetsApi {
                     try {
                         LogInfo log =
                                 lookup.find(ServiceOperation.DESCRIBE, topic.name(), partition.partitionIndex(), 0);
-                        find(request, log, partition.timestamp())
+                        find(call, request.body().isolationLevel(), log, partition.timestamp())
                                 .ifPresent(found ->
                                         response.setOffset(found.offset()).setTimestamp(found.timeMs()));
                     } catch (
@@ -84,16 +89,14 @@ public final class ListOffsetsApi {
     }
 
     private Optional<ReadOperations.TimedOffset> find(
-            KafkaRequest<ListOffsetsRequest> request, LogInfo log, long timeMs) throws ServiceException {
+            CallContext call, IsolationLevel isolation, LogInfo log, long timeMs) throws ServiceException {
         ReadOperations reads = service.reads();
-        long end = request.body().isolationLevel() == IsolationLevel.READ_COMMITTED
-                ? reads.stableOffset(log)
-                : log.endOffset();
+        long end = isolation == IsolationLevel.READ_COMMITTED ? reads.stableOffset(log) : log.endOffset();
         if (timeMs >= 0) {
-            return reads.findByRecordTime(request.call(), log, timeMs, end);
+            return reads.findByRecordTime(call, log, timeMs, end);
         }
         if (timeMs == ListOffsetsRequest.MAX_TIMESTAMP) {
-            return reads.findHighestRecordTime(request.call(), log, end);
+            return reads.findHighestRecordTime(call, log, end);
         }
         long offset = timeMs == ListOffsetsRequest.EARLIEST_TIMESTAMP ? log.startOffset() : end;
         return Optional.of(new ReadOperations.TimedOffset(offset, ListOffsetsResponse.UNKNOWN_TIMESTAMP));

@@ -7,7 +7,6 @@ import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.AppendReceipt;
-import io.walnut.node.service.CallContext;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
@@ -16,7 +15,6 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerPosition;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -48,7 +46,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Appends the batches of Produce requests. Every acknowledgement waits for a majority, whatever {@code acks} says. */
 public final class ProduceApi {
-    private static final Duration LONGEST_DELAY = Duration.ofSeconds(20);
+    // The bounds for how long quotas may delay a request.
+    private static final long SHORTEST_DELAY_MS = 2_000;
+    private static final long LONGEST_DELAY_MS = 20_000;
 
     /** The largest batch of librdkafka, by default. */
     private static final int MAX_RECORD_ERRORS = 10_000;
@@ -73,10 +73,7 @@ public final class ProduceApi {
         if (acks < -1 || acks > 1) {
             throw new InvalidRequiredAcksException("acks is " + acks + "; expected all, 0 or 1");
         }
-        long deadlineNanos = System.nanoTime()
-                + Math.min(
-                        LONGEST_DELAY.toNanos(),
-                        TimeUnit.MILLISECONDS.toNanos(request.body().timeout() / 2));
+        long startNanos = System.nanoTime();
         var data = new ProduceResponseData();
         List<CompletableFuture<?>> appends = new ArrayList<>();
         for (TopicProduceData topic : request.body().data().topicData()) {
@@ -88,7 +85,7 @@ public final class ProduceApi {
                         .setBaseOffset(-1);
                 ofTopic.partitionResponses().add(response);
                 try {
-                    appends.add(append(request, topic.name(), partition, deadlineNanos, response));
+                    appends.add(append(request, topic.name(), partition, startNanos, response));
                 } catch (ApiException e) {
                     response.setErrorCode(Errors.forException(e).code()).setErrorMessage(e.getMessage());
                 } catch (ServiceException e) {
@@ -116,7 +113,7 @@ public final class ProduceApi {
             KafkaRequest<ProduceRequest> request,
             String topic,
             PartitionProduceData partition,
-            long deadlineNanos,
+            long startNanos,
             PartitionProduceResponse response)
             throws ServiceException {
         String log = topics.logName(topic, partition.index());
@@ -146,7 +143,7 @@ public final class ProduceApi {
                         new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes),
                         index -> markInvalid(response, index)));
         long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
-        return appendWhenAdmitted(request.call(), batch, deadlineNanos).handle((receipt, failure) -> {
+        return appendWhenAdmitted(request, batch, startNanos).handle((receipt, failure) -> {
             if (failure != null) {
                 errors.report(batch, ServiceException.from(failure), response);
                 return response;
@@ -184,17 +181,27 @@ public final class ProduceApi {
     }
 
     /** Waits while a quota or the node is exhausted. After a refusal, later batches of the connection would overtake this one. */
-    private CompletableFuture<AppendReceipt> appendWhenAdmitted(CallContext call, NewBatch batch, long deadlineNanos) {
-        while (true) {
-            CompletableFuture<AppendReceipt> result = service.appends().append(call, batch);
-            long leftNanos = deadlineNanos - System.nanoTime();
-            if (leftNanos <= 0
-                    || !result.isCompletedExceptionally()
+    private CompletableFuture<AppendReceipt> appendWhenAdmitted(
+            KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) {
+        String reason = "the earlier batches of this request have taken too long; try again";
+        while (!isOverdue(request, startNanos)) {
+            CompletableFuture<AppendReceipt> result = service.appends().append(request.call(), batch);
+            if (!result.isCompletedExceptionally()
                     || !(result.exceptionNow() instanceof ServiceException.Overloaded busy)) {
                 return result;
             }
-            LockSupport.parkNanos(Math.min(leftNanos, TimeUnit.MILLISECONDS.toNanos(busy.retryAfterMs)));
+            reason = String.valueOf(busy.getMessage());
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Math.min(SHORTEST_DELAY_MS, busy.retryAfterMs)));
         }
+        return CompletableFuture.failedFuture(ServiceException.of(ServiceException.Code.OVERLOADED, reason));
+    }
+
+    /** The response must arrive before the client gives up, or its retry would run beside this request. */
+    private static boolean isOverdue(KafkaRequest<ProduceRequest> request, long startNanos) {
+        long limitMs = request.blocksOthers()
+                ? SHORTEST_DELAY_MS
+                : Math.clamp(request.body().timeout() / 2, SHORTEST_DELAY_MS, LONGEST_DELAY_MS);
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) >= limitMs;
     }
 
     private static ByteBuffer singleBatch(short version, @Nullable BaseRecords sent) {

@@ -190,7 +190,7 @@ final class KafkaConnection {
             await(new Transfer(input.read(frame), memory), "send its request");
             Parsed request = parse(frame.flip());
             memory.resize(counted ? size + request.heapBytes : 0);
-            answered = answer(request.header, request.body, authentication);
+            answered = answer(request.header, request.body, authentication, memory);
         } finally {
             var _ = answered.whenComplete((_, _) -> memory.close());
         }
@@ -227,7 +227,11 @@ final class KafkaConnection {
     }
 
     /** Returns a future that completes when the request is no longer needed. */
-    private CompletableFuture<?> answer(RequestHeader header, AbstractRequest body, KafkaAuthentication authentication)
+    private CompletableFuture<?> answer(
+            RequestHeader header,
+            AbstractRequest body,
+            KafkaAuthentication authentication,
+            MemoryBudget.Reservation requestMemory)
             throws ExecutionException, InterruptedException {
         MemoryBudget.Reservation memory = port.responseMemory.newReservation();
         SaslAuthenticateResponseData login = null;
@@ -242,7 +246,7 @@ final class KafkaConnection {
                     login = authentication.logIn(token.data().authBytes());
                     yield ready(new SaslAuthenticateResponse(login));
                 }
-                default -> dispatch(header, body, authentication, memory);
+                default -> dispatch(header, body, authentication, requestMemory, memory);
             };
         } catch (RuntimeException | Error e) {
             memory.close();
@@ -266,7 +270,8 @@ final class KafkaConnection {
             RequestHeader header,
             AbstractRequest body,
             KafkaAuthentication authentication,
-            MemoryBudget.Reservation memory) {
+            MemoryBudget.Reservation requestMemory,
+            MemoryBudget.Reservation responseMemory) {
         String name = header.apiKey().name;
         ApiException failure;
         try {
@@ -284,8 +289,8 @@ final class KafkaConnection {
                     protocol,
                     ClientInformation.EMPTY,
                     false);
-            return port.apis.handle(
-                    new KafkaRequest<>(body, context, call, external, () -> !channel.isActive(), memory));
+            return port.apis.handle(new KafkaRequest<>(
+                    body, context, call, external, () -> !channel.isActive(), requestMemory, responseMemory));
         } catch (AccessRefusedException e) {
             Errors error = body instanceof MetadataRequest
                     ? Errors.TOPIC_AUTHORIZATION_FAILED

@@ -11,6 +11,7 @@ import org.apache.kafka.common.requests.RequestContext;
  *
  * @param external whether it came by the port for clients outside the cluster's network
  * @param cancelled tells whether the connection has been closed
+ * @param requestMemory what the request itself holds
  * @param responseMemory where a handler reserves the memory for a large response. It is released when the response has been sent
  */
 public record KafkaRequest<T extends AbstractRequest>(
@@ -19,19 +20,23 @@ public record KafkaRequest<T extends AbstractRequest>(
         CallContext call,
         boolean external,
         BooleanSupplier cancelled,
+        MemoryBudget.Reservation requestMemory,
         MemoryBudget.Reservation responseMemory) {
     /** Creates a request that has no connection to this node. */
     public KafkaRequest(T body, RequestContext context, CallContext call, boolean external) {
-        this(
-                body,
-                context,
-                call,
-                external,
-                () -> false,
-                new MemoryBudget(Integer.MAX_VALUE, new LongAdder()).newReservation());
+        this(body, context, call, external, () -> false, unlimited(), unlimited());
+    }
+
+    private static MemoryBudget.Reservation unlimited() {
+        return new MemoryBudget(Integer.MAX_VALUE, new LongAdder()).newReservation();
+    }
+
+    /** Returns whether other connections need this request's memory, so that its handler should stop waiting. */
+    public boolean blocksOthers() {
+        return requestMemory.blocksOthers() || responseMemory.blocksOthers();
     }
 
     <U extends AbstractRequest> KafkaRequest<U> as(Class<U> type) {
-        return new KafkaRequest<>(type.cast(body), context, call, external, cancelled, responseMemory);
+        return new KafkaRequest<>(type.cast(body), context, call, external, cancelled, requestMemory, responseMemory);
     }
 }

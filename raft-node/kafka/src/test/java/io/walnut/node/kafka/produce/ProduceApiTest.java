@@ -19,10 +19,12 @@ import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import org.apache.kafka.common.compress.Compression;
+import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.CompressionType;
 import org.apache.kafka.common.record.internal.ControlRecordType;
@@ -30,10 +32,13 @@ import org.apache.kafka.common.record.internal.EndTransactionMarker;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.SimpleRecord;
 import org.apache.kafka.common.requests.FetchRequest;
+import org.apache.kafka.common.requests.ProduceRequest;
+import org.apache.kafka.common.requests.ProduceResponse;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -48,6 +53,8 @@ class ProduceApiTest {
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         cluster = new KafkaCluster(directory, 1, Map.of());
+        LoopbackCluster.await(
+                "a new cluster is ready for topics", () -> cluster.metric(1, "walnut_state_version") == 3);
     }
 
     @AfterAll
@@ -163,6 +170,23 @@ class ProduceApiTest {
                 .extracting(error -> error.batchIndex())
                 .containsExactly(0, 2);
         assertThat(cluster.walnut().describe(topic).endOffset()).isZero();
+    }
+
+    @Test
+    @Tag("full")
+    void aRequestThatAQuotaDelaysForTooLongIsAnsweredInPart() throws Exception {
+        cluster.walnut().alter(topic, LogSettings.UNCHANGED.withMaxAppendsPerSecond(10));
+        ProduceRequestData data =
+                produce(topic, -1, batch(record("k", "v"))).data().setTimeoutMs(1_000);
+        data.topicData()
+                .forEach(each -> each.setPartitionData(
+                        Collections.nCopies(100, each.partitionData().getFirst())));
+        Map<Errors, Integer> outcomes = node.call(new ProduceRequest(data, (short) 11), ProduceResponse.class)
+                .errorCounts();
+        assertThat(outcomes)
+                .containsOnlyKeys(Errors.NONE, Errors.NOT_LEADER_OR_FOLLOWER)
+                .containsEntry(
+                        Errors.NONE, (int) cluster.walnut().describe(topic).endOffset());
     }
 
     @Test
