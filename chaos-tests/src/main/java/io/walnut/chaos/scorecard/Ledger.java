@@ -14,7 +14,8 @@ import java.util.List;
 /**
  * The content of a ledger: a directory of four files with one JSON object per line.
  *
- * @param runs {@code runs.jsonl}, to which {@link RunLine} adds the runs
+ * @param runs {@code runs.jsonl}, to which {@link RunLine} adds the runs. After investigating a run that was not good,
+ *     add the field {@code cause} to its line
  * @param bugs {@code bugs.jsonl}, the planted bugs, each with {@code bug}, {@code caught}, {@code seconds}
  * @param suites {@code suites.jsonl}, figures of test suites without a cluster, each with {@code figure}, {@code count} and its
  *     source
@@ -47,6 +48,10 @@ record Ledger(List<JsonNode> runs, List<JsonNode> bugs, List<JsonNode> suites, L
                 lines(directory.resolve("bugs.jsonl")),
                 lines(directory.resolve("suites.jsonl")),
                 lines(directory.resolve("found.jsonl")));
+    }
+
+    List<JsonNode> badRuns() {
+        return runs.stream().filter(run -> !run.path("good").asBoolean()).toList();
     }
 
     private static List<JsonNode> lines(Path file) throws IOException {

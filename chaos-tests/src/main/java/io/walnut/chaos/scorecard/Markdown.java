@@ -23,17 +23,38 @@ public final class Markdown {
                 each [planted bug](../robustness/bugs.jsonl) and the [suites](../robustness/suites.jsonl).
 
                 """.formatted(number(card.runs()), command));
+        if (!card.commits().isEmpty()) {
+            text.append("Commits that the runs tested: ")
+                    .append(String.join(", ", card.commits()))
+                    .append(".\n\n");
+        }
         table(text, List.of("figure", "value"));
         card.rows().stream()
                 .filter(row -> isMeasured(row)
                         && !row.figure().equals(Scorecard.BUGS_FOUND)) // that counts bugs of earlier versions
                 .forEach(row -> row(text, List.of(row.figure(), row.now())));
+        text.append("""
+
+                A run injects up to three faults at once, so the time after a leader was killed includes the effects of other faults.
+                [Performance](../reference/performance.md#the-cluster) has the time of a failover alone.
+                """);
         String missing = card.rows().stream()
                 .filter(row -> !isMeasured(row))
                 .map(Row::figure)
                 .collect(Collectors.joining("; "));
         if (!missing.isEmpty()) {
             text.append("\nNot measured: ").append(missing).append(".\n");
+        }
+        if (!card.badRuns().isEmpty()) {
+            text.append("\n## Runs that were not good\n\n");
+            table(text, List.of("run", "seed", "cause"));
+            card.badRuns()
+                    .forEach(run -> row(
+                            text,
+                            List.of(
+                                    run.at("/options/name").asText(),
+                                    run.at("/options/seed").asText(),
+                                    run.path("cause").asText("not investigated"))));
         }
         text.append("\n## Fault classes\n\n`./walnut chaos run --faults NAME` injects a fault.\n\n");
         table(text, List.of("class", "what happens", "faults", "injected", "runs", "runs with a violation"));

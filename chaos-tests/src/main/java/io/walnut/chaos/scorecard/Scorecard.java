@@ -8,8 +8,11 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -19,17 +22,28 @@ import java.util.stream.StreamSupport;
  * The totals of a ledger. All figures are always there, including those that were not measured.
  *
  * @param runs number of runs
+ * @param commits the commits that the runs have tested
+ * @param badRuns the runs that were not good
  * @param rows the totals
  * @param classes all fault classes, also those that were never injected
  * @param bugs the planted bugs
  * @param found the bugs found in Walnut
  */
-public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<JsonNode> bugs, List<JsonNode> found) {
+public record Scorecard(
+        int runs,
+        List<String> commits,
+        List<JsonNode> badRuns,
+        List<Row> rows,
+        List<ClassRow> classes,
+        List<JsonNode> bugs,
+        List<JsonNode> found) {
     static final String NOT_MEASURED = "not measured";
     static final String BUGS_FOUND = "bugs found in Walnut";
     private static final int OFTEN = 100;
 
     public Scorecard {
+        commits = List.copyOf(commits);
+        badRuns = List.copyOf(badRuns);
         rows = List.copyOf(rows);
         classes = List.copyOf(classes);
         bugs = List.copyOf(bugs);
@@ -62,7 +76,18 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
         List<ClassRow> classes = Arrays.stream(FaultClass.values())
                 .map(each -> row(each, ledger))
                 .toList();
-        return new Scorecard(ledger.runs().size(), rows(ledger, classes), classes, ledger.bugs(), ledger.found());
+        List<String> commits = ledger.runs().stream()
+                .map(run -> run.path("commit").asText("unknown"))
+                .distinct()
+                .toList();
+        return new Scorecard(
+                ledger.runs().size(),
+                commits,
+                ledger.badRuns(),
+                rows(ledger, classes),
+                classes,
+                ledger.bugs(),
+                ledger.found());
     }
 
     private static ClassRow row(FaultClass faultClass, Ledger ledger) {
@@ -88,29 +113,7 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
     private static List<Row> rows(Ledger ledger, List<ClassRow> classes) {
         List<Row> rows = new ArrayList<>();
         rows.add(row("acknowledged records", sum(ledger.runs(), "acknowledged"), ""));
-        rows.add(row(
-                "records lost or overwritten",
-                anomalies(ledger, "LOST", "HOLE", "DIVERGENT", "TRIMMED_TOO_EARLY", "COMPACTED_WRONGLY"),
-                "0"));
-        rows.add(row("records duplicated", anomalies(ledger, "DUPLICATE"), "0"));
-        rows.add(row("records out of order", anomalies(ledger, "REORDERED", "SKIPPED"), "0"));
-        rows.add(row("records altered", anomalies(ledger, "ALTERED"), "0"));
-        rows.add(row("stale reads", anomalies(ledger, "STALE"), "0"));
-        rows.add(row(
-                "other violations",
-                anomalies(
-                        ledger,
-                        "PHANTOM",
-                        "TORN_BATCH",
-                        "FAILED_APPEND_IS_THERE",
-                        "FUTURE",
-                        "TRIM_UNDONE",
-                        "REPLICAS_DIFFER",
-                        "SILENT",
-                        "UNEXPLAINED",
-                        "TWO_LEADERS",
-                        "WENT_BACK"),
-                "0"));
+        rows.addAll(violations(ledger));
         rows.add(row(
                 "runs under faults with a checked history",
                 ledger.runs().stream()
@@ -118,12 +121,7 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
                                 run.has("anomalies") && !run.path("classes").isEmpty())
                         .count(),
                 "500"));
-        rows.add(row(
-                "runs that were not good",
-                ledger.runs().stream()
-                        .filter(run -> !run.path("good").asBoolean())
-                        .count(),
-                "0"));
+        rows.add(row("runs that were not good", ledger.badRuns().size(), "0"));
         rows.add(row("operations in all histories", sum(ledger.runs(), "operations"), "100,000,000"));
         rows.add(suite(
                 ledger,
@@ -153,6 +151,10 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
         rows.add(suite(ledger, "damages", "damaged files that were handled as documented", "100 %"));
         rows.add(suite(ledger, "fuzz-executions", "fuzzed inputs", "100,000,000"));
         rows.add(new Row("planted bugs found; median time", bugs(ledger), "25 of 30; 10 min"));
+        rows.add(row(
+                "planted bugs not tried",
+                ledger.bugs().stream().filter(bug -> !bug.has("caught")).count(),
+                "0"));
         rows.add(row(BUGS_FOUND, ledger.found().size(), ""));
         rows.add(new Row(
                 "time without an acknowledged append after the leader was killed: median / p99",
@@ -182,12 +184,34 @@ public record Scorecard(int runs, List<Row> rows, List<ClassRow> classes, List<J
         return lines.stream().mapToLong(line -> line.path(field).asLong()).sum();
     }
 
-    private static long anomalies(Ledger ledger, String... kinds) {
-        return ledger.runs().stream()
-                .map(run -> run.path("anomalies"))
-                .flatMapToLong(found ->
-                        Arrays.stream(kinds).mapToLong(kind -> found.path(kind).asLong()))
-                .sum();
+    /** Returns rows that together count every violation once. */
+    private static List<Row> violations(Ledger ledger) {
+        Map<String, Long> counts = new HashMap<>();
+        for (JsonNode run : ledger.runs()) {
+            run.path("anomalies").forEachEntry((kind, count) -> counts.merge(kind, count.asLong(), Long::sum));
+        }
+        return List.of(
+                row(
+                        "records lost or overwritten",
+                        remove(counts, "LOST", "HOLE", "DIVERGENT", "TRIMMED_TOO_EARLY", "COMPACTED_WRONGLY"),
+                        "0"),
+                row("records duplicated", remove(counts, "DUPLICATE"), "0"),
+                row("records out of order", remove(counts, "REORDERED", "SKIPPED"), "0"),
+                row("records altered", remove(counts, "ALTERED"), "0"),
+                row("stale reads", remove(counts, "STALE"), "0"),
+                row(
+                        "other violations",
+                        counts.values().stream().mapToLong(Long::longValue).sum(),
+                        "0"));
+    }
+
+    /** Removes the counts of these kinds, and returns their sum. */
+    private static long remove(Map<String, Long> counts, String... kinds) {
+        long sum = 0;
+        for (String kind : kinds) {
+            sum += Objects.requireNonNullElse(counts.remove(kind), 0L);
+        }
+        return sum;
     }
 
     private static long injected(List<ClassRow> classes, FaultClass faultClass) {

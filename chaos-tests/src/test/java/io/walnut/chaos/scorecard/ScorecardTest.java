@@ -3,6 +3,7 @@ package io.walnut.chaos.scorecard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.chaos.check.Anomaly;
 import io.walnut.chaos.fault.FaultClass;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,6 +12,8 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class ScorecardTest {
     @TempDir
@@ -49,6 +52,9 @@ class ScorecardTest {
         Scorecard card = Scorecard.of(directory.resolve("ledger"));
 
         assertThat(card.runs()).isEqualTo(2);
+        assertThat(Markdown.of(card, "COMMAND"))
+                .contains("tested: abc.")
+                .containsOnlyOnce("| x | 1 | not investigated |");
         assertThat(now(card, "acknowledged records")).isEqualTo("1,400");
         assertThat(now(card, "records lost")).isEqualTo("3");
         assertThat(now(card, "records duplicated")).isEqualTo("0");
@@ -67,6 +73,16 @@ class ScorecardTest {
         assertThat(kills.injected()).isEqualTo(4);
         assertThat(kills.runs()).isEqualTo(2);
         assertThat(kills.violated()).isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @EnumSource(Anomaly.class)
+    void everyKindOfViolationIsCountedInExactlyOneRow(Anomaly anomaly) throws IOException {
+        run("only", "{\"" + anomaly.name() + "\":37}");
+
+        assertThat(Scorecard.of(directory.resolve("ledger")).rows())
+                .extracting(Scorecard.Row::now)
+                .containsOnlyOnce("37");
     }
 
     @Test
@@ -102,6 +118,7 @@ class ScorecardTest {
         Scorecard card = Scorecard.of(ledger);
 
         assertThat(now(card, "planted bugs")).isEqualTo("1 of 4; 20 s");
+        assertThat(now(card, "planted bugs not tried")).isEqualTo("1");
         assertThat(now(card, "crash images")).isEqualTo("1,500");
         assertThat(now(card, "operations in the longest")).isEqualTo("7");
         assertThat(Markdown.of(card, "COMMAND"))
