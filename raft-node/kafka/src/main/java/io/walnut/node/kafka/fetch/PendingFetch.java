@@ -43,7 +43,6 @@ final class PendingFetch {
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
     private static final short FIRST_VERSION_WITH_STORAGE_ERROR = 6;
-    private static final short FIRST_VERSION_WITH_ZSTD = 10;
 
     private final KafkaRequest<FetchRequest> request;
     private final ReadOperations reads;
@@ -220,7 +219,7 @@ final class PendingFetch {
     private boolean addPage(Part part, LogInfo log, long toOffset) throws ServiceException, IOException {
         KafkaBatchWriter out = part.records != null
                 ? part.records
-                : new KafkaBatchWriter(request.body().version() >= FIRST_VERSION_WITH_ZSTD);
+                : new KafkaBatchWriter(request.body().version());
         int before = out.size();
         int room = Math.min(maxBytes - bytes, Math.max(0, part.wanted.partitionMaxBytes()) - before);
         if (room <= 0 && bytes > 0) {
@@ -245,7 +244,7 @@ final class PendingFetch {
             part.nextOffset = next;
             part.records = out;
             part.response.setRecords(out.records());
-            return next >= toOffset || added < room / 2;
+            return next >= toOffset || added <= room / 2;
         } finally {
             borrowed.forEach(Runnable::run);
             request.responseMemory().resize(bytes);

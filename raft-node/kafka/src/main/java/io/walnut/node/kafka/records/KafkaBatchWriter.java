@@ -28,8 +28,16 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KafkaBatchWriter {
     private static final int NULL_LENGTH = -1;
+    private static final int FIRST_VERSION_WITH_ZSTD = 10;
+
+    /**
+     * Version 4 has control batches too, but kafka-python 2.0 uses it and returns them as records. That client also fails on an empty
+     * batch. Every Java client that knows control batches uses 5 or later.
+     */
+    private static final int FIRST_VERSION_WITH_GAP_MARKERS = 5;
 
     private final boolean acceptsZstd;
+    private final boolean marksGaps;
     private final BatchView record = new BatchView();
 
     /** The names and values of the current record's headers. */
@@ -37,9 +45,10 @@ public final class KafkaBatchWriter {
 
     private ByteBuffer out = ByteBuffer.allocate(0);
 
-    /** @param acceptsZstd whether the consumer can decompress that codec */
-    public KafkaBatchWriter(boolean acceptsZstd) {
-        this.acceptsZstd = acceptsZstd;
+    /** @param fetchVersion the version of the consumer's request, which shows what it can read */
+    public KafkaBatchWriter(int fetchVersion) {
+        this.acceptsZstd = fetchVersion >= FIRST_VERSION_WITH_ZSTD;
+        this.marksGaps = fetchVersion >= FIRST_VERSION_WITH_GAP_MARKERS;
     }
 
     /**
@@ -61,7 +70,7 @@ public final class KafkaBatchWriter {
             }
             next = run.baseOffset() + run.count();
         }
-        if (next < page.nextOffset()) {
+        if (marksGaps && next < page.nextOffset()) {
             addGap(page.nextOffset() - 1);
         }
         return page.nextOffset();

@@ -152,7 +152,7 @@ class TranscodingTest {
     }
 
     private static MemoryRecords serve(ByteBuffer stored, int count, int crc32c) throws IOException {
-        var writer = new KafkaBatchWriter(true);
+        var writer = new KafkaBatchWriter(12);
         writer.add(
                 new RecordPage(List.of(new RecordPage.Run(7, count, 99, stored, crc32c)), OffsetRanges.NONE, 7 + count),
                 LIMIT);
