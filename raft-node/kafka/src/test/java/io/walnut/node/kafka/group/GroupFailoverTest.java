@@ -14,9 +14,11 @@ import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.kafka.KafkaCluster;
+import io.walnut.node.kafka.RawConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.StreamSupport;
@@ -26,6 +28,7 @@ import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.OffsetFetchRequest;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -104,6 +107,30 @@ class GroupFailoverTest {
         assertThat(fetch(cluster, "kept", kept, true)).isEqualTo("3");
         assertThat(fetch(cluster, "dropped", dropped, true)).isEqualTo("1");
         assertThat(readCommitted(cluster, kept, 2)).containsExactly("2", "3");
+    }
+
+    @Test
+    void eachStepOfATransactionCanGoToAnotherLeaderOnANewConnection() throws Exception {
+        TopicPartition partition = createTopic(admin, "steps", 1);
+        commit(admin, "steps", partition, 1);
+        GroupRequests.RawProducer producer;
+        try (var connection = new RawConnection(cluster.port(cluster.leader(), "kafka"))) {
+            producer = GroupRequests.RawProducer.init(connection, "steps");
+            GroupRequests.expect(connection, producer.addOffsets("steps"), Errors.NONE);
+        }
+        List<String> offsetsBefore = new ArrayList<>();
+        for (AbstractRequest step :
+                List.of(producer.commitOffset("steps", partition, 2), producer.end(true, 3), producer.end(true, 3))) {
+            replaceLeader();
+            offsetsBefore.add(fetch(cluster, "steps", partition, true));
+            int port = cluster.port(cluster.leader(), "kafka");
+            try (var possiblyGivenUp = new RawConnection(port)) {
+                possiblyGivenUp.send(step);
+                assertThat(possiblyGivenUp.isClosedByNode()).isTrue();
+            }
+            assertThat(errorOf(call(port, step))).isEqualTo(Errors.NONE);
+        }
+        assertThat(offsetsBefore).containsExactly("1", "UNSTABLE_OFFSET_COMMIT", "2");
     }
 
     @Test
