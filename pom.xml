@@ -627,6 +627,9 @@
     <profile>
       <!-- The formatting, Error Prone and NullAway, which take most of a build's time. The last two see only what is compiled, so start clean. -->
       <id>lint</id>
+      <modules>
+        <module>chaos-tests/kafka-clients</module>
+      </modules>
       <properties>
         <format.phase>validate</format.phase>
       </properties>
@@ -674,6 +677,9 @@
     <profile>
       <!-- Adds the tests that take long or need more than a JDK: docs/internals/testing.md -->
       <id>full</id>
+      <modules>
+        <module>chaos-tests/kafka-clients</module>
+      </modules>
       <properties>
         <excludedTestTags>${otherTestTags}</excludedTestTags>
         <agentTests.phase>test</agentTests.phase>
@@ -683,6 +689,9 @@
     <profile>
       <!-- Only the tests that 'full' adds, on what 'mvn verify' has just built. It builds nothing, so .ci/run can run it twice at once. -->
       <id>full-only</id>
+      <modules>
+        <module>chaos-tests/kafka-clients</module>
+      </modules>
       <properties>
         <includedTestTags>${fullTestTags}</includedTestTags>
         <excludedTestTags>${otherTestTags}</excludedTestTags>

@@ -1,0 +1,130 @@
+package io.walnut.chaos.compatibility;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.net.FreePorts;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.config.ConfigResource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows the migration guide, with its configuration and commands, from one broker of Apache Kafka. */
+@Tag("process")
+@ExtendWith(DistributionCluster.Shared.class)
+class KafkaMigrationTest {
+    private static final Path GUIDE = Path.of("../../docs/operate/migrate-from-kafka.md");
+    private static final String TOPIC = "orders";
+    private static final String GROUP = "billing";
+    private static final Map<String, String> TOPIC_CONFIGS =
+            Map.of("retention.ms", "864000000", "segment.bytes", "16777216");
+
+    @Test
+    void consumersContinueOnWalnut(KafkaProbe walnut, @TempDir Path directory) throws Exception {
+        List<Integer> ports = FreePorts.onLoopback(2);
+        try (var broker = startBroker(directory, ports.get(0), ports.get(1))) {
+            broker.await("Kafka has started").until(() -> broker.log().contains("Kafka Server started"));
+            try (var kafka = new KafkaProbe("127.0.0.1:" + ports.get(0))) {
+                writeHistory(kafka);
+                migrate(kafka, walnut, directory);
+                assertThat(kafka.admin().listTopics().names().get()).containsExactly(TOPIC);
+            }
+        }
+
+        walnut.write(TOPIC, TopicEntry.samples(900, 1200), Map.of());
+
+        assertThat(walnut.read(TOPIC)).containsExactlyElementsOf(TopicEntry.samples(90, 1200));
+        assertThat(walnut.consume(GROUP, TOPIC)).containsExactlyElementsOf(TopicEntry.samples(900, 1200));
+        var resource = new ConfigResource(ConfigResource.Type.TOPIC, TOPIC);
+        var configs = Objects.requireNonNull(
+                walnut.admin().describeConfigs(List.of(resource)).all().get().get(resource));
+        TOPIC_CONFIGS.forEach(
+                (key, value) -> assertThat(configs.get(key).value()).as(key).isEqualTo(value));
+    }
+
+    /** The deleted and the aborted records make the offsets of the two clusters differ. */
+    private static void writeHistory(KafkaProbe kafka) throws Exception {
+        kafka.create(TOPIC, TOPIC_CONFIGS);
+        kafka.commit(GROUP, TOPIC, 80);
+        kafka.write(TOPIC, TopicEntry.samples(0, 300), Map.of());
+        kafka.writeAndAbort(TOPIC, TopicEntry.samples(2000, 2030));
+        kafka.write(TOPIC, TopicEntry.samples(300, 600), Map.of());
+        kafka.admin()
+                .deleteRecords(KafkaProbe.eachPartition(TOPIC, RecordsToDelete.beforeOffset(30)))
+                .all()
+                .get();
+    }
+
+    private static void migrate(KafkaProbe kafka, KafkaProbe walnut, Path directory) throws Exception {
+        Path settings = directory.resolve("mm2.properties");
+        String guide = Files.readString(GUIDE)
+                .replace("kafka-1:9092", kafka.servers())
+                .replace("walnut-1:7423", walnut.servers());
+        // The added settings save a scan of every class on the class path.
+        Files.writeString(
+                settings,
+                find(guide, "(?s)```properties\n(.*?)```")
+                        + "plugin.discovery=service_load\nwalnut.plugin.discovery=service_load\n");
+        String[] arguments = Stream.concat(
+                        Stream.of(settings.toString()),
+                        Stream.of(find(guide, "connect-mirror-maker.sh mm2.properties (.*)")
+                                .split(" ")))
+                .toArray(String[]::new);
+        String describeGroup = find(guide, "(kafka-consumer-groups.sh --bootstrap-server " + walnut.servers() + " .*)");
+
+        try (var mirror = new ChildProcess(
+                "mirror-maker",
+                ChildProcess.java("connect", "org.apache.kafka.connect.mirror.MirrorMaker"),
+                arguments)) {
+            mirror.await("the history is copied").until(() -> walnut.read(TOPIC).size() >= 510);
+            kafka.write(TOPIC, TopicEntry.samples(600, 900), Map.of());
+            assertThat(kafka.consume(GROUP, TOPIC)).containsExactlyElementsOf(TopicEntry.samples(240, 900));
+
+            mirror.await("the last records are copied")
+                    .until(() -> walnut.read(TOPIC).size() >= 810);
+            mirror.await("the offsets are copied")
+                    .untilAsserted(
+                            () -> assertThat(walnut.committedOffsets(GROUP)).isEqualTo(walnut.endOffsets(TOPIC)));
+            assertThat(ConsoleTools.run(describeGroup))
+                    .filteredOn(line -> line.matches("billing orders \\d \\d+ \\d+ 0 .*"))
+                    .hasSize(TopicEntry.PARTITIONS);
+            mirror.stop();
+        }
+    }
+
+    private static String find(String guide, String regex) {
+        Matcher matcher = Pattern.compile(regex).matcher(guide);
+        assertThat(matcher.find()).as("%s contains %s", GUIDE, regex).isTrue();
+        return matcher.group(1);
+    }
+
+    private static ChildProcess startBroker(Path directory, int port, int controllerPort) throws Exception {
+        Path settings = Files.writeString(directory.resolve("server.properties"), """
+                process.roles=broker,controller
+                node.id=1
+                listeners=PLAINTEXT://127.0.0.1:%1$s,CONTROLLER://127.0.0.1:%2$s
+                controller.listener.names=CONTROLLER
+                controller.quorum.voters=1@127.0.0.1:%2$s
+                log.dirs=%3$s
+                group.initial.rebalance.delay.ms=0
+                offsets.topic.num.partitions=1
+                offsets.topic.replication.factor=1
+                transaction.state.log.num.partitions=1
+                transaction.state.log.replication.factor=1
+                transaction.state.log.min.isr=1
+                """.formatted(
+                        port, controllerPort, directory.resolve("kafka")));
+        ConsoleTools.run("kafka-storage.sh format --cluster-id " + Uuid.randomUuid() + " --config " + settings);
+        return new ChildProcess("kafka-broker", ChildProcess.java("kafka.Kafka"), settings.toString());
+    }
+}
