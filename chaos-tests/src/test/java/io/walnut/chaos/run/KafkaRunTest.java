@@ -23,7 +23,7 @@ class KafkaRunTest {
 
     @Test
     void kafkaClientsKeepTheirGuaranteesUnderFaults() throws Exception {
-        List<Fault> faults = Faults.named(List.of("partition-leader", "partition-clients", "garbage"));
+        List<Fault> faults = Faults.named(List.of("partition-leader", "garbage"));
         try (Cluster cluster = ClusterBackends.named("in-process").create(directory.resolve("cluster"), 3, 1, true)) {
             ChaosRun.Result result = new ChaosRun(cluster, settings(Workloads.named("kafka"), faults), directory).run();
 

@@ -29,6 +29,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.jspecify.annotations.Nullable;
 
@@ -65,8 +66,16 @@ final class RecordedConsumer implements ConsumerRebalanceListener, AutoCloseable
         this.commits = new PartitionProcesses(recorder);
     }
 
-    /** Polls once. Now and then, it first leaves the group and joins it again. An error of the poll fails the run. */
+    /** Polls once. Now and then, it first leaves the group and joins it again. An error that is not retriable fails the run. */
     ConsumerRecords<byte[], byte[]> poll() {
+        try {
+            return pollOrThrow();
+        } catch (RetriableException e) {
+            return ConsumerRecords.empty();
+        }
+    }
+
+    private ConsumerRecords<byte[], byte[]> pollOrThrow() {
         pollInvoked = recorder.now();
         if (random.nextInt(REJOIN_ONE_IN) == 0) {
             consumer.unsubscribe();
@@ -164,6 +173,8 @@ final class RecordedConsumer implements ConsumerRebalanceListener, AutoCloseable
     public void close() {
         try {
             consumer.close(CloseOptions.timeout(KafkaClientSettings.CALL_TIMEOUT));
+        } catch (KafkaException e) {
+            // The run is over, so it does not matter whether the member has left its group.
         } finally {
             endCommit(new KafkaException("the consumer was closed"));
         }
