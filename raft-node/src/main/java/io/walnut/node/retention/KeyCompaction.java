@@ -56,6 +56,7 @@ final class KeyCompaction {
     private final long logId;
     private final long nowMs;
     private final long keepDeletesMs;
+    private final long lagMs;
 
     private final Map<ByteBuffer, Long> newest = new HashMap<>();
     private long keyBytes;
@@ -75,6 +76,7 @@ final class KeyCompaction {
         this.logId = logId;
         this.nowMs = nowMs;
         this.keepDeletesMs = pages.index().policy(logId).keepDeletesMs();
+        this.lagMs = pages.index().policy(logId).minCompactionLagMs();
     }
 
     /** Compacts the log up to {@link LogIndex#compactableEnd}. */
@@ -170,7 +172,9 @@ final class KeyCompaction {
     private boolean judge(long offset, BatchView record, long appendedMs, Superseded superseded) throws IOException {
         long endsMs = Compaction.NEVER;
         if (record.deletes()) {
-            endsMs = Compaction.after(appendedMs, keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
+            // Until the lag has passed, readers still get the value that the delete hides.
+            endsMs = Compaction.after(
+                    Compaction.after(appendedMs, lagMs), keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
         } else if (record.timeToLiveMs() != BatchWriter.FOR_EVER) {
             endsMs = Compaction.after(record.timeMs(appendedMs), record.timeToLiveMs());
         }

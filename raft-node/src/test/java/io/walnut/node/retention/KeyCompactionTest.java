@@ -337,4 +337,26 @@ class KeyCompactionTest {
         log.compact(bounds, 10);
         assertThat(log.read(0, 1000, null)).containsExactly(3L);
     }
+
+    @Test
+    void aDeleteOutlivesTheValueThatItHidesHoweverLongTheLagIs() throws IOException {
+        Log log = new Log();
+        var bounds = new KeyCompaction.Bounds(1 << 20, 100, directory);
+        log.apply(new Command.Configure(0, "log", 1, false, Map.of(Setting.MIN_COMPACTION_LAG_MS, 100L)));
+        log.append(
+                List.of(
+                        keyed(1),
+                        keyed(1).toBuilder().clearValue().setDelete(true).build()),
+                0);
+        log.now += 100 + KEEP_DELETES_MS - 1;
+
+        log.compact(bounds, 10);
+        assertThat(log.read(0, 1000, null)).containsExactly(1L);
+        assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+
+        log.apply(new Command.Configure(0, "log", 1, false, Map.of(Setting.MIN_COMPACTION_LAG_MS, 99L)));
+        assertThat(log.index.dueToBeCompacted(log.now)).containsExactly(1L);
+        log.compact(bounds, 10);
+        assertThat(log.read(0, 1000, null)).isEmpty();
+    }
 }

@@ -188,7 +188,7 @@ final class BatchCommands {
         Result done = new Result.Appends(List.of());
         for (long logId : logIds) {
             Result _ = withProducers(logId, (log, producers) -> {
-                producers.forgetIdle(beforeMs, nowMs, log.endOffset(), id -> log.openTransaction(id) != null);
+                producers.forgetIdle(beforeMs, nowMs, log.endOffset(), transactions::isCurrent);
                 return done;
             });
         }

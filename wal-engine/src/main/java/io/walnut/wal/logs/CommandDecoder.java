@@ -146,7 +146,13 @@ final class CommandDecoder {
                         flag(bytes) ? producer(bytes) : null);
             case 29 -> new Command.JoinTransaction(first, transactionalId(bytes), producer(bytes), ids(bytes));
             case 30 -> new Command.EndTransaction(first, transactionalId(bytes), producer(bytes), flag(bytes));
-            case 31 -> new Command.ExpireTransactions(first, positive("the idle time", bytes.i64()), ids(bytes));
+            case 31 -> {
+                long idleMs = bytes.i64();
+                if (idleMs < 0) {
+                    throw new MalformedException("command: the idle time is " + idleMs + ", expected 0 or more");
+                }
+                yield new Command.ExpireTransactions(first, idleMs, ids(bytes));
+            }
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
     }

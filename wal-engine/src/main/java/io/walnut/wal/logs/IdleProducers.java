@@ -66,7 +66,7 @@ public final class IdleProducers {
         long bytes = 0;
         for (Iterator<LogState> logs = index.byId.inOrder(); logs.hasNext(); ) {
             LogState log = logs.next();
-            Due due = log.readProducers(known -> due(log, known, beforeMs));
+            Due due = log.readProducers(known -> due(log, known, beforeMs, index.transactions));
             if (due.any) {
                 if (steps.isEmpty() || step.size() == LOGS_PER_COMMAND || producers >= PRODUCERS_PER_COMMAND) {
                     step = new ArrayList<>();
@@ -84,11 +84,11 @@ public final class IdleProducers {
     /** @param producers all producers of the log, which the command must go through */
     private record Due(boolean any, int producers, long bytes) {}
 
-    private static Due due(LogState log, Producers producers, long beforeMs) {
+    private static Due due(LogState log, Producers producers, long beforeMs, TransactionTable transactions) {
         boolean any = false;
         long idleBytes = 0;
         for (ProducerState producer : producers.all()) {
-            if (producer.isIdle(beforeMs, log.endOffset())) {
+            if (producer.isIdle(beforeMs, log.endOffset()) && !transactions.isCurrent(producer)) {
                 any = true;
                 idleBytes += producer.heapBytes();
             }

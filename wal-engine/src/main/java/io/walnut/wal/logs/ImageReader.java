@@ -231,7 +231,8 @@ final class ImageReader {
                     new Compaction(readRanges(in), in.varint(), in.varint(), in.varint()));
         }
         if ((flags & Image.ATTRIBUTES) != 0) {
-            log.configure(Map.of(LogPolicy.Setting.MIN_COMPACTION_LAG_MS, in.varint()));
+            log.restorePolicy(
+                    log.policy().with(Map.of(LogPolicy.Setting.MIN_COMPACTION_LAG_MS, in.varint())), log.compaction());
             log.setAttributes(new String(in.text(), StandardCharsets.UTF_8));
         }
         for (long left = (flags & Image.TRANSACTIONS) != 0 ? in.varint() : 0; left != 0; left--) {

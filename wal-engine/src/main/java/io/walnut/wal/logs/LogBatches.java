@@ -20,7 +20,13 @@ import org.jspecify.annotations.Nullable;
  * @param index a copy that nothing else uses
  * @param files must have all batches that {@code index} counts as filed, and be pinned
  */
-record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, BatchIndex index, IndexFiles files) {
+record LogBatches(
+        LogInfo info,
+        long stableOffset,
+        LogSettings settings,
+        Compaction compaction,
+        BatchIndex index,
+        IndexFiles files) {
     /** A step on a removal reads at most this many batches. */
     private static final int STEP_BATCHES = 1 << 16;
 
@@ -67,7 +73,7 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
         IndexFiles few = files.within(fromLsn, toLsn - 1);
         // A search by offset does not read the blocks below the start of the log.
         boolean whole = few.list.size() == 1 && few.list.getFirst().fromLsn >= fromLsn;
-        new LogBatches(info, settings, compaction, index, few)
+        new LogBatches(info, stableOffset, settings, compaction, index, few)
                 .visit(
                         whole ? SearchKey.OFFSET : SearchKey.LSN,
                         whole ? 0 : fromLsn,
@@ -126,11 +132,18 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
                 : firstOffset(SearchKey.TIME, timestampMs, _ -> true);
     }
 
-    /** Returns the offset to which the log must be trimmed so that at most {@code maxBytes} are left. Keeps the newest batch. */
-    private long offsetKeeping(long maxBytes) {
+    /** Returns the offset from which at most {@code maxBytes} lie below the stable offset. Keeps the newest batch of that part. */
+    private long offsetKeeping(long maxBytes, boolean skipsGaps) {
         long[] left = {bytes()};
+        if (stableOffset < info.endOffset()) {
+            visit(SearchKey.OFFSET, stableOffset, batch -> {
+                left[0] -= batch.bytes;
+                return true;
+            });
+        }
+        long newestEnd = skipsGaps ? compaction.removed().skipBack(stableOffset) : stableOffset;
         return firstOffset(SearchKey.OFFSET, 0, batch -> {
-            boolean kept = left[0] <= maxBytes || batch.endOffset == info.endOffset();
+            boolean kept = left[0] <= maxBytes || batch.endOffset >= newestEnd;
             left[0] -= batch.bytes;
             return kept;
         });
@@ -149,10 +162,10 @@ record LogBatches(LogInfo info, LogSettings settings, Compaction compaction, Bat
     }
 
     /** Returns the offset to which the limits on age and bytes require the log to be trimmed; 0 if it has none. */
-    long offsetWithinLimits(long nowMs, Rewinds rewinds) {
+    long offsetWithinLimits(long nowMs, Rewinds rewinds, boolean skipsGaps) {
         return Math.max(
                 settings.maxAgeMs() > 0 ? offsetAt(rewinds.stored(nowMs - settings.maxAgeMs())) : 0,
-                settings.maxBytes() > 0 ? offsetKeeping(settings.maxBytes()) : 0);
+                settings.maxBytes() > 0 ? offsetKeeping(settings.maxBytes(), skipsGaps) : 0);
     }
 
     /** Returns the total length of the batches. */

@@ -60,7 +60,7 @@ public final class LogIndex {
     private final NeededLsns needed = new NeededLsns();
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
-    private final TransactionTable transactions = new TransactionTable(this);
+    final TransactionTable transactions = new TransactionTable(this);
     private final BatchCommands batches = new BatchCommands(byId, needed, cursors, transactions, batchesInHeap);
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
@@ -273,7 +273,12 @@ public final class LogIndex {
         for (long logId : expire.logIds()) {
             LogState log = byId.forChange(logId);
             if (log != null) {
-                expire(log, nowMs, version < FILES_VERSION ? log.batches(files).offsetWithinLimits(nowMs, rewinds) : 0);
+                expire(
+                        log,
+                        nowMs,
+                        version < FILES_VERSION
+                                ? log.batches(files).offsetWithinLimits(nowMs, rewinds, retentionSkipsGaps())
+                                : 0);
             }
         }
         return new Result.Appends(List.of());
@@ -300,7 +305,7 @@ public final class LogIndex {
     }
 
     private void expire(LogState log, long nowMs, long withinLimits) {
-        afterRemoval(log, log.trim(log.dueOffset(withinLimits), this::dropped));
+        afterRemoval(log, log.trim(log.dueOffset(withinLimits, retentionSkipsGaps()), this::dropped));
         if (log.dueToBeSealed(nowMs, rewinds)) {
             log.seal();
         }
@@ -739,7 +744,7 @@ public final class LogIndex {
                                 id,
                                 log -> new Retain.Due(
                                         id,
-                                        log.offsetWithinLimits(nowMs, times),
+                                        log.offsetWithinLimits(nowMs, times, retentionSkipsGaps()),
                                         cutoffMs(log.settings(), nowMs, times),
                                         log.settings().maxBytes()))
                         .orElse(null);
@@ -754,8 +759,17 @@ public final class LogIndex {
         return due;
     }
 
-    private static boolean isDue(LogState log, Retain.Due due) {
-        return log.dueOffset(due.beforeOffset()) > log.info().startOffset();
+    /**
+     * Returns whether the limits on records and bytes look past removed offsets, which aborts make necessary. Before version 3, every
+     * member must trim exactly as the earlier releases do.
+     */
+    boolean retentionSkipsGaps() {
+        return version >= FILES_VERSION;
+    }
+
+    private boolean isDue(LogState log, Retain.Due due) {
+        return log.dueOffset(due.beforeOffset(), retentionSkipsGaps())
+                > log.info().startOffset();
     }
 
     /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
@@ -816,7 +830,7 @@ public final class LogIndex {
                 continue;
             }
             LogInfo info = log.info();
-            long before = log.dueOffset(due.beforeOffset());
+            long before = log.dueOffset(due.beforeOffset(), retentionSkipsGaps());
             if (before > info.startOffset()) {
                 commands.add(new Trim(info.name(), info.id(), before));
             }

@@ -6,7 +6,7 @@ import java.util.Map;
  * The settings of a log that the creator of commands enforces; the index only stores them. 0 means no limit.
  *
  * @param compactByKey whether {@link Command.Compact} may remove records
- * @param keepDeletesMs how long a compaction keeps deletes; 0 for the default
+ * @param keepDeletesMs how long a compaction keeps deletes after the lag has passed; 0 for the default
  * @param codec number of the codec for new batches; 0 for no compression
  * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
  */

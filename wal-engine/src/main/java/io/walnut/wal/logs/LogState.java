@@ -283,7 +283,7 @@ final class LogState extends BatchIndex {
         }
         if (producer != null && item.sequence() < expected) {
             ProducerState.Accepted first = producer.find(item.sequence(), item.count());
-            if (first != null) {
+            if (first != null && mayRepeat(item, first)) {
                 return new Appended(first.offset(), first.offset() + first.count(), first.timestampMs(), true);
             }
         }
@@ -297,6 +297,12 @@ final class LogState extends BatchIndex {
                 "producer %016x of log '%s': found sequence %d, expected %d"
                         .formatted(item.producerId(), name(), item.sequence(), expected),
                 expected);
+    }
+
+    /** The window also has the batches of earlier transactions, which may have been aborted. */
+    private boolean mayRepeat(AppendItem item, ProducerState.Accepted first) {
+        OpenTransaction open = openTransaction(item.producerId());
+        return open == null || open.offsets().next(first.offset()) == first.offset();
     }
 
     private NotAppended refusedAsSealed() {
@@ -468,7 +474,8 @@ final class LogState extends BatchIndex {
     synchronized void configure(Map<Setting, Long> changes) {
         alter(settings().with(changes));
         LogPolicy changed = policy().with(changes);
-        if (changed.keepDeletesMs() != policy().keepDeletesMs()) {
+        if (changed.keepDeletesMs() != policy().keepDeletesMs()
+                || changed.minCompactionLagMs() != policy().minCompactionLagMs()) {
             forgetExpiry();
         }
         if (!changed.equals(policy())) {
@@ -553,7 +560,7 @@ final class LogState extends BatchIndex {
     }
 
     synchronized LogBatches batches(IndexFiles files) {
-        return new LogBatches(info(), settings(), compaction(), new BatchIndex(this), files);
+        return new LogBatches(info(), stableOffset(), settings(), compaction(), new BatchIndex(this), files);
     }
 
     /** Returns a copy of the batches, or null if none is in the heap. */
@@ -612,11 +619,15 @@ final class LogState extends BatchIndex {
      * Returns the offset to which the log must be trimmed according to its settings; its start if nothing is due.
      *
      * @param withinLimits the result of {@link LogBatches#offsetWithinLimits}
+     * @param skipsGaps see {@link LogIndex#retentionSkipsGaps}
      */
-    synchronized long dueOffset(long withinLimits) {
+    synchronized long dueOffset(long withinLimits, boolean skipsGaps) {
         long due = Math.clamp(withinLimits, startOffset(), endOffset());
         if (settings().maxRecords() > 0) {
-            due = Math.max(due, endOffset() - settings().maxRecords());
+            // In a log that is compacted by key, the limit is defined in offsets.
+            OffsetRanges gaps =
+                    skipsGaps && !policy().compactByKey() ? compaction().removed() : OffsetRanges.NONE;
+            due = Math.max(due, gaps.countBack(stableOffset(), settings().maxRecords()));
         }
         due = Math.min(due, stableOffset()); // readers have not had a chance to see the records from there on
         // Records that a compaction has removed may be younger than the limits, and readers can pass them.

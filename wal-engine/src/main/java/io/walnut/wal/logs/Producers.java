@@ -6,7 +6,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
-import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -127,12 +127,12 @@ final class Producers {
     }
 
     /**
-     * Forgets the producers that were last used before a time, except those that were opened by name or are in a transaction.
+     * Forgets the producers that were last used before a time, except those that were opened by name or are {@code kept}.
      * A producer whose epoch was ended has no batch with a time, so it counts as used when this method first sees it.
      */
-    void forgetIdle(long beforeMs, long nowMs, long endOffset, LongPredicate inTransaction) {
+    void forgetIdle(long beforeMs, long nowMs, long endOffset, Predicate<ProducerState> kept) {
         for (ProducerState producer : List.copyOf(byId.values())) {
-            if (producer.isIdle(beforeMs, endOffset) && !inTransaction.test(producer.id)) {
+            if (producer.isIdle(beforeMs, endOffset) && !kept.test(producer)) {
                 ProducerState _ = take(producer.id);
                 idleBelow = Math.max(idleBelow, producer.lastOffset() + 1);
                 if (Integer.compareUnsigned(producer.epoch, idleEpoch) > 0) {

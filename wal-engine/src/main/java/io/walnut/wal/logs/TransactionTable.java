@@ -224,6 +224,12 @@ final class TransactionTable {
         return byId.get(id);
     }
 
+    /** Returns whether a producer is the current one of an id. Its next transaction continues its sequence in each log. */
+    boolean isCurrent(ProducerState producer) {
+        TransactionInfo known = byProducer.get(producer.id);
+        return known != null && known.producer().epoch() == producer.epoch;
+    }
+
     /** Returns a copy of the table, sorted by id. */
     List<TransactionInfo> all() {
         return List.copyOf(byId.values());

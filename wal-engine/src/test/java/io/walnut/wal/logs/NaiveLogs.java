@@ -648,7 +648,12 @@ final class NaiveLogs {
         for (Log log : logs) {
             long start = log.start;
             if (log.settings.maxRecords() > 0) {
-                start = Math.max(start, log.end - log.settings.maxRecords());
+                long kept = log.end;
+                for (long left = log.settings.maxRecords(); left > 0 && kept > 0; ) {
+                    kept--;
+                    left -= version >= 3 && !log.policy.compactByKey() && log.removed.get((int) kept) ? 0 : 1;
+                }
+                start = Math.max(start, kept);
             }
             List<BatchLocation> batches = log.from(log.start);
             for (int i = 0; i < batches.size(); i++) {
@@ -657,7 +662,9 @@ final class NaiveLogs {
                         .sum();
                 boolean tooLarge = log.settings.maxBytes() > 0
                         && bytes > log.settings.maxBytes()
-                        && batches.get(i).endOffset() < log.end;
+                        && (version >= 3
+                                ? i < batches.size() - 1
+                                : batches.get(i).endOffset() < log.end);
                 boolean tooOld =
                         log.settings.maxAgeMs() > 0 && batches.get(i).timestampMs() < nowMs - log.settings.maxAgeMs();
                 if (byAgeAndBytes && (tooLarge || tooOld)) {

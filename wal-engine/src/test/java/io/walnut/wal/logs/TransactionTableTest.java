@@ -15,6 +15,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each test begins with an open transaction that has joined the empty log "a". */
 class TransactionTableTest {
@@ -124,6 +127,57 @@ class TransactionTableTest {
         assertThat(logs.index.dueToBeCompacted(50)).containsExactly(1L);
         logs.index.expiry(50, 10).forEach(logs::apply);
         assertThat(log().startOffset()).isEqualTo(3);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"MAX_BYTES, 4, 1", "MAX_BYTES, 1, 2", "MAX_RECORDS, 2, 1"})
+    void openAndAbortedRecordsDoNotCountTowardsALimit(Setting setting, long limit, long start) throws Exception {
+        logs.apply(new Command.Configure(0, "a", 1, false, Map.of(setting, limit)));
+        var twoBytes = new AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(2));
+        append(twoBytes, twoBytes, twoBytes);
+        IntStream.range(0, 10).forEach(i -> append(item(7, 0, i).inTransaction()));
+
+        logs.index.expiry(50, 10).forEach(logs::apply);
+        assertThat(log().startOffset()).isEqualTo(start);
+
+        logs.apply(end(false));
+        logs.restart();
+        assertThat(logs.index.expiry(50, 10)).isEmpty();
+
+        append(twoBytes);
+        logs.index.expiry(50, 10).forEach(logs::apply);
+        assertThat(log().startOffset()).isEqualTo(start + 1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aBatchIsNoDuplicateOfOneInAnEarlierTransaction(boolean commit) {
+        append(item(7, 0, 0).inTransaction());
+        logs.apply(end(commit));
+        logs.apply(join(5, FIRST));
+
+        assertThat(append(item(7, 0, 0).inTransaction())).isEqualTo(Reason.OUT_OF_SEQUENCE);
+        assertThat(append(item(7, 0, 1).inTransaction())).isNull();
+        assertThat(append(item(7, 0, 1).inTransaction())).isNull();
+        assertThat(append(item(7, 0, 0).inTransaction())).isEqualTo(Reason.OUT_OF_SEQUENCE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aLogKeepsAnIdleProducerUntilItsIdExpiresOrBeginsAnotherEpoch(boolean expires) {
+        var idle = new IdleProducers(DAY_MS);
+        append(item(7, 0, 0).inTransaction());
+        logs.apply(end(true));
+
+        logs.apply(idle.command(2 * DAY_MS, List.of(1L)));
+        assertThat(idle.search(logs.index, 2 * DAY_MS).steps()).isEmpty();
+        logs.apply(join(2 * DAY_MS, FIRST));
+        assertThat(append(item(7, 0, 1).inTransaction())).isNull();
+        logs.apply(end(true));
+
+        logs.apply(expires ? new Command.ExpireTransactions(4 * DAY_MS, DAY_MS, List.of(7L)) : init("t", null));
+        idle.search(logs.index, 4 * DAY_MS).steps().forEach(step -> logs.apply(idle.command(4 * DAY_MS, step)));
+        assertThat(logs.index.producer(1, 7)).isEmpty();
     }
 
     @Test

@@ -220,6 +220,23 @@ public final class OffsetRanges {
         return range < size() ? Math.min(offset, from(range)) : offset;
     }
 
+    /** Returns the highest offset from which {@code count} offsets below {@code to} are not in the set, or 0 if there are fewer. */
+    public long countBack(long to, long count) {
+        Chunk[] below = within(0, to).chunks;
+        long offset = to - count;
+        for (int at = below.length - 1; at >= 0 && below[at].to() > offset; at--) {
+            Chunk chunk = below[at];
+            if (chunk.from() >= offset) {
+                offset -= chunk.offsets;
+                continue;
+            }
+            for (int i = chunk.bounds.length - 2; i >= 0 && chunk.bounds[i + 1] > offset; i -= 2) {
+                offset -= chunk.bounds[i + 1] - chunk.bounds[i];
+            }
+        }
+        return Math.max(0, offset);
+    }
+
     /** Returns the part of this set from {@code from} up to, but not including, {@code to}. */
     public OffsetRanges within(long from, long to) {
         if (size() == 0 || (from <= chunks[0].from() && to >= chunks[chunks.length - 1].to())) {

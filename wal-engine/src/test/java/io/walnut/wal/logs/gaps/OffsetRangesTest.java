@@ -112,4 +112,23 @@ class OffsetRangesTest {
         Compaction _ = change.get();
         return threads.getCurrentThreadAllocatedBytes() - before;
     }
+
+    @Test
+    void countingBackSkipsTheRangesOfSeveralChunks() {
+        var builder = new OffsetRanges.Builder();
+        for (long from = 1; from < 15_000; from += 5) {
+            builder.add(from, from + 1 + from % 4);
+        }
+        OffsetRanges ranges = builder.build();
+
+        for (long to : new long[] {0, 14_002, 15_010}) {
+            long count = 0;
+            for (long offset = to - 1; offset >= 0; offset--) {
+                if (ranges.skip(offset) == offset) {
+                    assertThat(ranges.countBack(to, ++count)).isEqualTo(offset);
+                }
+            }
+            assertThat(ranges.countBack(to, Long.MAX_VALUE)).isZero();
+        }
+    }
 }
