@@ -94,6 +94,13 @@ public final class LogOperations {
         return replica.recordsFrom(log, 0);
     }
 
+    /** Returns the offset of the last {@code count} readable records of a log that another operation has returned, or its start. */
+    public long offsetOfLast(LogInfo log, long count) {
+        long stable = replica.stableOffset(log); // first, so that the gaps include every abort below it
+        return Math.max(
+                log.startOffset(), replica.compaction(log.id()).removed().countBack(stable, count));
+    }
+
     /**
      * Lists the logs that the caller may see and whose names start with {@code prefix} and come after {@code after}.
      *

@@ -11,6 +11,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.gaps.Compaction;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -75,6 +76,9 @@ public interface LogReplica {
 
     /** Returns the number of records between the start and the end of a log that compactions and aborts have removed. */
     long compactedRecords(long logId);
+
+    /** Returns the result of all compactions and aborts of a log; none if the log is gone. */
+    Compaction compaction(long logId);
 
     /** Returns the number of records that a log has from an offset on, without those that were trimmed or compacted. */
     long recordsFrom(LogInfo log, long offset);

@@ -42,13 +42,14 @@ final class ReadSession implements AutoCloseable {
 
     void read(LogInfo atStart, long maxRecords, long maxBytes) throws ServiceException {
         LogInfo log = stablePart(atStart);
+        boolean compactedAtStart = isOrWasCompacted(log);
         long recordsLeft = maxRecords;
         long bytesLeft = maxBytes;
         long next = spec.fromOffset();
         boolean last;
         do {
             RecordPage page = page(log, next, recordsLeft, bytesLeft);
-            if (page.compacted().size() > 0) {
+            if (page.compacted().size() > 0 && (compactedAtStart || isOrWasCompacted(log))) {
                 // The records that superseded these may be newer than the call. Without them the reader would miss
                 // their keys.
                 log = current(log);
@@ -61,6 +62,12 @@ final class ReadSession implements AutoCloseable {
                 return;
             }
         } while (!last);
+    }
+
+    /** In other logs, all gaps come from aborts, and no newer record replaces theirs. */
+    private boolean isOrWasCompacted(LogInfo log) {
+        return replica.policy(log.id()).compactByKey()
+                || replica.compaction(log.id()).cleanOffset() > 0;
     }
 
     /** The page is empty at the end of the log. It is also empty while a rate is exceeded, which shows the client that the node is alive. */

@@ -22,6 +22,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -442,6 +443,11 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     @Override
     public long recordsFrom(LogInfo log, long offset) {
         return log.endOffset() - Math.max(offset, log.startOffset());
+    }
+
+    @Override
+    public Compaction compaction(long logId) {
+        return Compaction.NONE;
     }
 
     @Override

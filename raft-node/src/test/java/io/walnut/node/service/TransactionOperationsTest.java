@@ -15,9 +15,12 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,6 +35,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each test begins with a log whose offset 1 is in an open transaction, between two records of another writer. */
 class TransactionOperationsTest {
@@ -44,9 +49,11 @@ class TransactionOperationsTest {
     private static final class OffsetSink implements ReadSink {
         final List<Long> offsets = new CopyOnWriteArrayList<>();
         volatile long endOffset = -1;
+        Runnable beforePage = () -> {};
 
         @Override
         public boolean isReady() {
+            beforePage.run();
             return true;
         }
 
@@ -172,8 +179,12 @@ class TransactionOperationsTest {
         assertThatThrownBy(() -> end(true)).hasFieldOrPropertyWithValue("code", Code.FENCED);
     }
 
-    @Test
-    void aRestoreAbortsTheOpenTransaction() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void noProducerContinuesItsTransactionAfterARestore(boolean committed) throws Exception {
+        if (committed) {
+            end(true);
+        }
         member.close();
         RaftOptions restored =
                 ServedMember.options(directory.resolve("restored"), 1).getFirst();
@@ -186,8 +197,50 @@ class TransactionOperationsTest {
         }
         member = new ServedMember(restored).awaitLeading();
 
-        assertThat(read(0, true)).containsExactly(0L, 2L);
-        assertThatThrownBy(() -> end(true)).hasFieldOrPropertyWithValue("code", Code.FENCED);
+        assertThat(read(0, true)).isEqualTo(committed ? List.of(0L, 1L, 2L) : List.of(0L, 2L));
+        TransactionOperations transactions = member.service.transactions();
+        var restarted = new ProducerEpoch(producer.producerId(), 1);
+        for (ProducerEpoch old : List.of(restarted, producer)) {
+            assertThatThrownBy(() -> transactions.join(CALL, "t", old, List.of("log")))
+                    .hasFieldOrPropertyWithValue("reason", Result.Reason.UNKNOWN_TRANSACTION);
+        }
+        assertThat(transactions.init(CALL, "t", 60_000, producer).producerId()).isNotEqualTo(producer.producerId());
+        assertThatThrownBy(() -> end(true)).hasFieldOrPropertyWithValue("reason", Result.Reason.UNKNOWN_TRANSACTION);
+    }
+
+    @Test
+    void theLastRecordsAreNeitherOpenNorAborted() throws Exception {
+        LogOperations logs = member.service.logs();
+        assertThat(logs.offsetOfLast(member.log("log"), 1)).isZero();
+
+        end(false);
+        assertThat(logs.offsetOfLast(member.log("log"), 1)).isEqualTo(2);
+        assertThat(logs.offsetOfLast(member.log("log"), 2)).isZero();
+    }
+
+    @Test
+    void aGapExtendsAReadOnlyIfTheLogIsOrWasCompacted() throws Exception {
+        end(false);
+        assertThat(readsALaterRecord()).isFalse();
+
+        apply(new Command.Configure(0, "log", 1, false, Map.of(LogPolicy.Setting.COMPACT_BY_KEY, 1L)));
+        assertThat(readsALaterRecord()).isTrue();
+
+        apply(new Command.Compact(1, 0, new Compaction(OffsetRanges.NONE, 4, 1, Compaction.NEVER)));
+        apply(new Command.Configure(0, "log", 1, false, Map.of(LogPolicy.Setting.COMPACT_BY_KEY, 0L)));
+        assertThat(readsALaterRecord()).isTrue();
+    }
+
+    private void apply(Command command) {
+        assertThat(member.leader.submit(command).join()).isInstanceOf(Result.Done.class);
+    }
+
+    private boolean readsALaterRecord() throws ServiceException {
+        long later = member.log("log").endOffset();
+        var sink = new OffsetSink();
+        sink.beforePage = () -> member.append("log", null, 0);
+        member.service.reads().read(CALL, from(0, true), 0, 0, sink);
+        return sink.offsets.contains(later);
     }
 
     @Test

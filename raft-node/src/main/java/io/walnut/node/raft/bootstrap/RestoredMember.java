@@ -16,6 +16,8 @@ import io.walnut.wal.logs.TransactionInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Gatherers;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.protocol.RaftPeerId;
@@ -32,6 +34,7 @@ import org.apache.ratis.util.SizeInBytes;
  */
 public final class RestoredMember implements AutoCloseable {
     private static final int MAINTAIN_EVERY = 1024;
+    private static final int IDS_PER_COMMAND = 4096;
 
     private final RaftOptions member;
     private final Path group;
@@ -66,9 +69,9 @@ public final class RestoredMember implements AutoCloseable {
         }
     }
 
-    /** Aborts the open transactions, and adds the new members, a snapshot and the term. Durable on return. */
+    /** Aborts the open transactions, forgets all transactional ids, and adds the new members, a snapshot and the term. Durable on return. */
     public void finish() throws IOException {
-        abortOpenTransactions();
+        forgetTransactionalIds();
         Promotion.appendMembers(wal, member);
         long term = EntryTag.term(wal.tag(index()));
         SnapshotStore snapshots = new SnapshotStore(group);
@@ -83,23 +86,36 @@ public final class RestoredMember implements AutoCloseable {
         PromotionMark.write(group, index());
     }
 
-    /** Their producers have gone on since the backup, and could otherwise commit the part that it happens to contain. */
-    private void abortOpenTransactions() throws IOException {
+    /**
+     * Any producer may be in a transaction of which the backup lacks a part, and must not commit the rest. A higher epoch would not
+     * prevent that, because the producer may have reached that epoch since the backup. A forgotten id gets a new producer id.
+     */
+    private void forgetTransactionalIds() throws IOException {
         for (TransactionInfo known : state.index().transactions()) {
             if (known.status() == TransactionInfo.Status.OPEN) {
-                Command fence = new Command.InitTransactions(
-                        0, known.id(), known.timeoutMs(), known.producer().producerId(), null);
-                // An entry of its own, because a later restore may replay the log across this point.
-                LogEntryProto entry = LogEntryProto.newBuilder()
-                        .setTerm(EntryTag.term(wal.tag(index())))
-                        .setIndex(wal.endLsn())
-                        .setStateMachineLogEntry(
-                                StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFrom(fence.encode())))
-                        .build();
-                long lsn = wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
-                ByteBuffer _ = state.apply(lsn, fence.encode());
+                append(new Command.EndTransaction(0, known.id(), known.producer(), false));
             }
         }
+        List<Command.ExpireTransactions> commands = state.index().transactions().stream()
+                .map(known -> known.producer().producerId())
+                .gather(Gatherers.windowFixed(IDS_PER_COMMAND))
+                .map(ids -> new Command.ExpireTransactions(0, 0, ids))
+                .toList();
+        for (Command forget : commands) {
+            append(forget);
+        }
+    }
+
+    private void append(Command command) throws IOException {
+        // An entry of its own, because a later restore may replay the log across this point.
+        LogEntryProto entry = LogEntryProto.newBuilder()
+                .setTerm(EntryTag.term(wal.tag(index())))
+                .setIndex(wal.endLsn())
+                .setStateMachineLogEntry(
+                        StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFrom(command.encode())))
+                .build();
+        long lsn = wal.enqueue(Batch.of(EntryTag.of(entry), ByteBuffer.wrap(entry.toByteArray())));
+        ByteBuffer _ = state.apply(lsn, command.encode());
     }
 
     @Override

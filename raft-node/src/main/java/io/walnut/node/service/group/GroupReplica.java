@@ -18,6 +18,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.List;
 import java.util.Map;
@@ -155,10 +156,12 @@ public final class GroupReplica implements LogReplica {
 
     @Override
     public long compactedRecords(long logId) {
-        return pages.index()
-                .span(logId, 0, 0)
-                .map(span -> span.compaction().removed().offsets())
-                .orElse(0L);
+        return compaction(logId).removed().offsets();
+    }
+
+    @Override
+    public Compaction compaction(long logId) {
+        return pages.index().span(logId, 0, 0).map(LogIndex.Span::compaction).orElse(Compaction.NONE);
     }
 
     @Override
