@@ -82,6 +82,12 @@ public final class NodeOption {
         return node.map(only -> walnut.describe(log, only)).orElseGet(() -> walnut.describe(log));
     }
 
+    /** Applies the node and the freshness, but no filter. */
+    public ReadOptions unfiltered(ReadOptions range) {
+        ReadOptions options = fresh(range);
+        return node.map(options::at).orElse(options);
+    }
+
     private ReadOptions fresh(ReadOptions range) {
         UsageErrors.require(spec, "--after", token == null ? 1 : token, 1);
         ReadOptions options = token == null ? range : range.after(token);

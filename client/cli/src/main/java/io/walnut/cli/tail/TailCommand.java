@@ -44,7 +44,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
             names = {"-n", "--lines"},
             paramLabel = "COUNT",
             defaultValue = "10",
-            description = "Start this many offsets before the end (default: ${DEFAULT-VALUE}).")
+            description = "Start this many records before the end (default: ${DEFAULT-VALUE}).")
     long lines;
 
     @Option(names = "--from", paramLabel = "OFFSET", description = "Start at this offset instead.")
@@ -101,13 +101,52 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
             return Optional.of(node.applyTo(ReadOptions.from(from.get()), terminal));
         }
         LogInfo described = node.describe(walnut, log);
-        long start = Math.max(described.startOffset(), described.endOffset() - lines);
-        long count = described.endOffset() - start;
+        long start = findStart(walnut, described);
+        long count = Math.min(lines, described.endOffset() - start);
         if (!follow && count == 0) {
             return Optional.empty();
         }
         ReadOptions options = ReadOptions.from(start);
         // Without a limit, records that are appended meanwhile would be printed, too.
         return Optional.of(node.applyTo(follow ? options : options.max(count), terminal));
+    }
+
+    /**
+     * Searches backwards for the offset of the last readable records. Offsets may be compacted, aborted or held back by a transaction, so
+     * the step doubles while it finds too few records, and shrinks when it finds too many.
+     */
+    private long findStart(Walnut walnut, LogInfo described) {
+        long start = described.endOffset();
+        long missing = lines;
+        long step = lines;
+        while (missing > 0) {
+            if (start - missing <= described.startOffset()) {
+                return described.startOffset();
+            }
+            step = Math.clamp(step, missing, start - described.startOffset());
+            long found = countRecords(walnut, start - step, start, missing + 1);
+            if (found > missing) {
+                step /= 2;
+            } else {
+                start -= step;
+                missing -= found;
+                step *= 2;
+            }
+        }
+        return start;
+    }
+
+    private long countRecords(Walnut walnut, long from, long to, long limit) {
+        ReadOptions range = ReadOptions.from(from).max(limit).skipTrimmed().skipLost();
+        long count = 0;
+        try (LogReader reader = walnut.read(log, node.unfiltered(range))) {
+            for (StoredRecord record : reader) {
+                if (record.offset() >= to) {
+                    break;
+                }
+                count++;
+            }
+        }
+        return count;
     }
 }

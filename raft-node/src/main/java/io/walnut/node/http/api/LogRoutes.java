@@ -86,7 +86,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads) {
         } catch (ServiceException e) {
             throw lookupFailure(name, e);
         }
-        long from = Math.max(Math.max(wanted, log.startOffset()), log.endOffset() - last);
+        long from = Math.max(wanted, logs.offsetOfLast(log, last));
         put(log, answer);
         RecordList records = new RecordList(answer.putArray("records"), limit);
         answer.put("from_offset", from)

@@ -233,5 +233,6 @@ class LogRoutesTest {
         assertThat(walnut.cursors("table")).extracting(CursorInfo::lag).containsExactly(4L, 3L, 2L, 0L);
         assertThat(get("log?log=table").findValuesAsText("lag")).containsExactly("4", "3", "2", "0");
         assertThat(get("logs?prefix=table").findValuesAsText("record_count")).containsExactly("4");
+        assertThat(get("records?log=table&last=3").findValuesAsText("offset")).containsExactly("6", "8", "9");
     }
 }

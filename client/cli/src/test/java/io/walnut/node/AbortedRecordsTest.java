@@ -1,0 +1,124 @@
+package io.walnut.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.cli.tail.TailCommand;
+import io.walnut.node.service.Batches;
+import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.ProducerEpoch;
+import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The cleaner and {@code walnut tail} on one node, whose log has a transactional producer. */
+class AbortedRecordsTest {
+    private static final ProducerEpoch PRODUCER = new ProducerEpoch(7, 0);
+    private static final int LARGE_BYTES = 100_000;
+
+    private final StorageCluster cluster;
+    private final long logId;
+    private long sequence;
+
+    AbortedRecordsTest(@TempDir Path directory) throws Exception {
+        cluster = new StorageCluster(directory, new Members(1));
+        cluster.heapBatches = 8;
+        cluster.start(1);
+        cluster.awaitReady();
+        cluster.walnut.createLog("log");
+        logId = cluster.walnut.describe("log").id();
+        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.InitTransactions(0, "t", 900_000, PRODUCER.producerId(), null));
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    private void apply(Command command) {
+        var _ = cluster.member(1).writes().submit(command.encode()).join();
+    }
+
+    private void appendInTransaction(String... values) {
+        EncodedBatch batch = Batches.of(values);
+        var item = new Command.AppendItem(
+                logId,
+                PRODUCER.producerId(),
+                0,
+                sequence,
+                values.length,
+                batch.getCrc32C(),
+                batch.getRecords().asReadOnlyByteBuffer());
+        sequence += values.length;
+        apply(new Command.JoinTransaction(0, "t", PRODUCER, List.of(logId)));
+        apply(new Command.Append(0, List.of(item.inTransaction())));
+    }
+
+    private void end(boolean commit) {
+        apply(new Command.EndTransaction(0, "t", PRODUCER, commit));
+    }
+
+    private List<String> tail(int lines) {
+        return cluster.run(TailCommand::new, "-n", "" + lines, "log")
+                .output()
+                .lines()
+                .toList();
+    }
+
+    @Test
+    void theCleanerFreesAbortedBatchesAndKeepsCommittedAndOpenOnes() throws Exception {
+        appendInTransaction("committed");
+        end(true);
+        for (int i = 0; i < 20; i++) {
+            appendInTransaction("<aborted:" + i + ">" + "x".repeat(LARGE_BYTES));
+            if (i % 10 == 5) {
+                cluster.append("log", i, 0);
+            }
+        }
+        cluster.snapshot();
+        assertThat(clean()).isLessThan(LARGE_BYTES);
+        assertThat(cluster.record(1, "aborted", 5).file()).exists();
+
+        end(false);
+        appendInTransaction("open");
+        cluster.snapshot();
+        assertThat(clean()).isGreaterThan(19L * LARGE_BYTES);
+        assertThatThrownBy(() -> cluster.record(1, "aborted", 5)).hasMessageContaining("does not have");
+
+        cluster.stop(1);
+        cluster.start(1);
+        cluster.awaitReady();
+        assertThat(tail(100)).containsExactly("committed", "<log:5>", "<log:15>");
+        end(true);
+        assertThat(tail(100)).containsExactly("committed", "<log:5>", "<log:15>", "open");
+    }
+
+    private long clean() throws InterruptedException {
+        return cluster.storage().clean().values().stream()
+                .mapToLong(report -> report.getFreedBytes())
+                .sum();
+    }
+
+    @Test
+    void tailShowsTheLastReadableRecords() {
+        appendInTransaction("a", "b", "c", "d", "e");
+        end(true);
+        appendInTransaction(Collections.nCopies(1000, "aborted").toArray(String[]::new));
+        assertThat(tail(2)).containsExactly("d", "e");
+
+        end(false);
+        assertThat(tail(1)).containsExactly("e");
+
+        appendInTransaction("f");
+        end(true);
+        assertThat(tail(3)).containsExactly("d", "e", "f");
+        assertThat(tail(7)).containsExactly("a", "b", "c", "d", "e", "f");
+        assertThat(tail(0)).isEmpty();
+    }
+}
