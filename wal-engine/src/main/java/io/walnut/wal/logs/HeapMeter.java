@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class HeapMeter {
     private static final int LOG_BYTES = 120;
     private static final int FIRST_BATCH_BYTES = 40;
-    private static final int EXTRAS_BYTES = 200;
+    private static final int EXTRAS_BYTES = 216;
     private static final int BATCH_BYTES = 8;
     private static final int RANGE_BYTES = 16;
 
