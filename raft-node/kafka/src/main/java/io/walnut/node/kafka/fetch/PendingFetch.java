@@ -42,6 +42,9 @@ final class PendingFetch {
     /** How long a fetch waits for memory, and how often it checks whether its client has gone or others need its memory. */
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
+    /** A quota or a slow disk delays each partition, and the client would give up before the last of many had been read. */
+    private static final Duration MAX_READ_TIME = Duration.ofSeconds(1);
+
     private static final short FIRST_VERSION_WITH_STORAGE_ERROR = 6;
 
     private final KafkaRequest<FetchRequest> request;
@@ -151,11 +154,13 @@ final class PendingFetch {
                 && bytes < request.body().minBytes()
                 && deadlineNanos - System.nanoTime() > 0
                 && !request.cancelled().getAsBoolean()
-                && !request.responseMemory().blocksOthers();
+                && !request.blocksOthers();
     }
 
     private void collect() throws ServiceException {
+        long startNanos = System.nanoTime();
         for (Part part : parts) {
+            throttled |= bytes > 0 && System.nanoTime() - startNanos > MAX_READ_TIME.toNanos();
             try {
                 collect(part);
             } catch (ServiceException.Overloaded e) {

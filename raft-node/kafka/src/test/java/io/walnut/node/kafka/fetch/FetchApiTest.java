@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -33,9 +34,11 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.internals.RecordHeader;
+import org.apache.kafka.common.message.FetchRequestData;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.requests.FetchRequest;
+import org.apache.kafka.common.requests.FetchResponse;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -141,6 +144,27 @@ class FetchApiTest {
             assertThat(valuesOf(fetch(node, fetch(topic, 0, 200)))).containsExactly("a", "b");
             assertThat(valuesOf(fetch(node, fetch(topic, 0, 1000).setMaxBytes(100))))
                     .containsExactly("a");
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void aFetchThatAQuotaDelaysReturnsWhatItHasRead(@TempDir Path directory) throws Exception {
+        try (var limited = new KafkaCluster(directory, 1, Map.of("quota.client-bytes", "100KiB"));
+                var node = new RawConnection(limited.port(1, "kafka"))) {
+            limited.walnut().createLog(log);
+            limited.walnut().append(log, Record.of(new byte[10_000]));
+            FetchRequestData request = fetch(topic, 0, 1 << 20);
+            request.topics()
+                    .forEach(each -> each.setPartitions(
+                            Collections.nCopies(100, each.partitions().getFirst())));
+            var parts = node.call(new FetchRequest(request, (short) 12), FetchResponse.class)
+                    .data()
+                    .responses()
+                    .getFirst()
+                    .partitions();
+            assertThat(parts.stream().mapToInt(part -> valuesOf(part).size()).sum())
+                    .isBetween(1, 50);
         }
     }
 
