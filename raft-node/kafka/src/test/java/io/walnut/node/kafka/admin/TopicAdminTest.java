@@ -11,9 +11,11 @@ import io.walnut.node.kafka.topic.Topics;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
@@ -26,6 +28,7 @@ import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.admin.TopicDescription;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicCollection;
 import org.apache.kafka.common.TopicPartition;
@@ -37,6 +40,7 @@ import org.apache.kafka.common.errors.InvalidPartitionsException;
 import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.OffsetOutOfRangeException;
 import org.apache.kafka.common.errors.PolicyViolationException;
+import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.errors.UnknownTopicIdException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
@@ -264,6 +268,21 @@ class TopicAdminTest {
         assertThat(overrides(DynamicConfigs.ALL_BROKERS)).isEmpty();
         assertFails(alter(broker, OpType.SET, "num.partitions", "2"), InvalidConfigurationException.class);
         assertFails(alter(broker, OpType.SET, "ssl.client.auth", "required"), InvalidConfigurationException.class);
+    }
+
+    @Test
+    void timestampTypeAndSizeLimitApplyToEveryPartition() throws Exception {
+        create("stamped", 2, Map.of("message.timestamp.type", "LogAppendTime", "max.message.bytes", "500"))
+                .get();
+        try (var producer = cluster.producer(Map.of())) {
+            long timeMs = producer.send(new ProducerRecord<>("stamped", 1, 5L, "k", "v"))
+                    .get()
+                    .timestamp();
+            assertThat(Optional.of(Instant.ofEpochMilli(timeMs)))
+                    .isEqualTo(cluster.walnut().describe("stamped/1").lastAppend());
+            assertThatThrownBy(producer.send(new ProducerRecord<>("stamped", 1, "k", "v".repeat(500)))::get)
+                    .hasCauseInstanceOf(RecordTooLargeException.class);
+        }
     }
 
     @Test
