@@ -167,6 +167,10 @@ public final class Node implements AutoCloseable {
                         .start(
                                 new KafkaModule.NodeParts(config, service, cluster, forwarded, access, metrics),
                                 opened::push);
+                LOG.info(
+                        "node={} kafka={}: listening for Kafka clients",
+                        config.nodeId(),
+                        config.kafka().port());
             }
             NodeGauges.register(metrics, group, leader, node::health);
             // Also without a console of its own, because the consoles of the other members ask for its report.
