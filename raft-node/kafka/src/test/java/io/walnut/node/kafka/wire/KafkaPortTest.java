@@ -6,6 +6,7 @@ import static io.walnut.node.kafka.RawRequests.produce;
 import static io.walnut.node.kafka.RawRequests.record;
 import static io.walnut.node.kafka.RawRequests.valuesOf;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
@@ -127,6 +128,36 @@ class KafkaPortTest {
             assertThat(versions(good).data().errorCode()).isZero();
             assertThat(produce(good, "stalled", batch(record("k", "v"))).errorCode())
                     .isZero();
+        } finally {
+            for (RawConnection connection : stalled) {
+                connection.close();
+            }
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void clientsThatDoNotReadTheirResponsesDoNotBlockOthers() throws Exception {
+        cluster.walnut().createLog("unread");
+        List<RawConnection> stalled = new ArrayList<>();
+        try (var good = connect()) {
+            var large = record("k", "x".repeat(1_000_000));
+            assertThat(produce(good, "unread", batch(large, large, large, large))
+                            .errorCode())
+                    .isZero();
+            double before = cluster.metric(1, "walnut_kafka_disconnects_total");
+            for (long bytes = 0; bytes < Runtime.getRuntime().maxMemory() / 16 + 4_000_000; bytes += 4_000_000) {
+                stalled.add(connect());
+                for (int i = 0; i < 100; i++) {
+                    stalled.getLast().send(new FetchRequest(fetch("unread", 0, 1), (short) 12));
+                }
+            }
+            LoopbackCluster.await("one is closed", () -> cluster.metric(1, "walnut_kafka_disconnects_total") > before);
+            LoopbackCluster.await(
+                    "another client gets records",
+                    () -> valuesOf(assertDoesNotThrow(() -> fetch(good, fetch("unread", 0, 1))))
+                                    .size()
+                            == 4);
         } finally {
             for (RawConnection connection : stalled) {
                 connection.close();
