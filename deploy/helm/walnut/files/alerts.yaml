@@ -215,6 +215,15 @@ groups:
           summary: Requests are refused because a member's heap is full.
           description: The leader {{ $labels.instance }} refuses new logs, cursors, producers or compactions. Delete what is no longer used, or raise the heap.
           runbook_url: docs/operate/runbooks.md#walnutheapfull
+      - alert: WalnutKafkaGroupsHeapHigh
+        expr: walnut_kafka_groups_heap_bytes > 0.8 * walnut_kafka_groups_heap_limit_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Kafka's consumer groups have nearly used up their share of the heap.
+          description: Groups take over 80 % of their limit on the leader {{ $labels.instance }}. Delete unused groups, or raise the heap.
+          runbook_url: docs/operate/runbooks.md#walnutkafkagroupsheaphigh
       - alert: WalnutAlarmLagging
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="lagging"}) > 0
         for: 5m

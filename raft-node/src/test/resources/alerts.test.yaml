@@ -215,6 +215,18 @@ tests:
         eval_time: 11m
         exp_samples:
           - {labels: '{alertname="WalnutHeapFull", instance="bad"}', value: 1}
+  - name: consumer groups come close to their limit
+    interval: 1m
+    input_series:
+      - {series: 'walnut_kafka_groups_heap_bytes{instance="bad"}', values: 81x12}
+      - {series: 'walnut_kafka_groups_heap_limit_bytes{instance="bad"}', values: 100x12}
+      - {series: 'walnut_kafka_groups_heap_bytes{instance="without-port"}', values: 0x12}
+      - {series: 'walnut_kafka_groups_heap_limit_bytes{instance="without-port"}', values: 0x12}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="WalnutKafkaGroupsHeapHigh", instance="bad"}', value: 1}
   - name: each alarm fires once for its member, however many nodes report it
     interval: 1m
     input_series:
