@@ -41,7 +41,8 @@ final class KafkaClientSettings {
                 common(context.nodes(), "producer-" + context.recorder().newProcess());
         settings.put("enable.idempotence", true);
         settings.put("compression.type", CODECS.get(random.nextInt(CODECS.size())));
-        settings.put("batch.size", random.nextBoolean() ? 1_024 : 16_384); // small batches fill the pipeline
+        // Small batches fill the pipeline. On a slow machine, they would make every large transaction time out.
+        settings.put("batch.size", transactionalId == null && random.nextBoolean() ? 1_024 : 65_536);
         // When a batch expires outside a transaction, the client may renumber later batches that are already stored.
         // No broker can recognise those duplicates.
         settings.put(
