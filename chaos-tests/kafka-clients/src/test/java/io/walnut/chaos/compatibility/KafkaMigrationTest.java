@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ExecutionException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -55,6 +57,11 @@ class KafkaMigrationTest {
     /** The deleted and the aborted records make the offsets of the two clusters differ. */
     private static void writeHistory(KafkaProbe kafka) throws Exception {
         kafka.create(TOPIC, TOPIC_CONFIGS);
+        // Kafka confirms a new topic before its broker serves it.
+        Awaitility.await()
+                .atMost(ChildProcess.TIMEOUT)
+                .ignoreExceptionsInstanceOf(ExecutionException.class)
+                .until(() -> kafka.endOffsets(TOPIC).size() == TopicEntry.PARTITIONS);
         kafka.commit(GROUP, TOPIC, 80);
         kafka.write(TOPIC, TopicEntry.samples(0, 300), Map.of());
         kafka.writeAndAbort(TOPIC, TopicEntry.samples(2000, 2030));
