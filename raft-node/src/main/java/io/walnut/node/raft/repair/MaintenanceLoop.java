@@ -421,7 +421,9 @@ final class MaintenanceLoop {
             return;
         }
         snapshotsAt = now() + SPARE_EVERY;
-        if (store.snapshots().isOutdated() || (checkLinks && files.haveOldLinks())) {
+        // A scrub or repair is not complete while another thread is still replacing the snapshots.
+        if (store.snapshots().isOutdated()
+                || (checkLinks && (store.snapshots().remainsOutdated() || files.haveOldLinks()))) {
             renewSnapshot();
         }
         checkLinks = false;

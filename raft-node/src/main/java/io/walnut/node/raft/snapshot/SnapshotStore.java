@@ -162,6 +162,14 @@ public final class SnapshotStore implements StateMachineStorage, SnapshotSource 
         return outdated.get();
     }
 
+    /**
+     * Like {@link #isOutdated}, but first waits for a snapshot that is being taken. While a replacement is being written, that method
+     * already returns false, although the outdated snapshots still exist.
+     */
+    public synchronized boolean remainsOutdated() {
+        return isOutdated();
+    }
+
     /** Finds the valid snapshots, and deletes unfinished ones that a crash has left. */
     public synchronized void open() throws IOException {
         DurableFiles.deleteTree(building);

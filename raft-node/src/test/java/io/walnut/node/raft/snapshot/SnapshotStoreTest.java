@@ -99,6 +99,21 @@ class SnapshotStoreTest {
     }
 
     @Test
+    void snapshotsRemainOutdatedUntilTheyAreDeleted() throws Exception {
+        Path old = imageOf("2-8", TermIndex.valueOf(2, 8));
+        store.outdate();
+        try (var executor = Executors.newSingleThreadExecutor()) {
+            var replacement = executor.submit(() -> imageOf("2-9", TermIndex.valueOf(2, 9)));
+            while (store.isOutdated() && !replacement.isDone()) {
+                Thread.onSpinWait(); // until the replacement has begun
+            }
+            assertThat(store.remainsOutdated()).isFalse();
+            assertThat(old).doesNotExist();
+            assertThat(replacement.get()).exists();
+        }
+    }
+
+    @Test
     void aLinkToAnotherFileIsNotTakenOver() throws IOException {
         store.take(TermIndex.valueOf(2, 8), NO_CONFIGURATION, state, wal);
         store.take(TermIndex.valueOf(2, 9), NO_CONFIGURATION, state, wal);
