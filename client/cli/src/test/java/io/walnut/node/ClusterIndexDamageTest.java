@@ -163,6 +163,12 @@ class ClusterIndexDamageTest {
             cluster.start(follower);
             cluster.settle();
             assertThat(cluster.member(follower).logs().pages().index().size()).isEqualTo(11);
+            if (instances.size() == 2) {
+                // The member has replayed its whole log, and may have taken a snapshot before it had index files again.
+                awaitFlush();
+                cluster.walnut.createLog("for-a-new-snapshot");
+                cluster.settle();
+            }
             cluster.snapshot();
             scrubAndExpectWhole();
         }
