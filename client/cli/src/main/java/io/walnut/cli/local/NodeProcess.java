@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
@@ -356,6 +358,16 @@ final class NodeProcess {
             return Answer.NONE;
         } catch (IOException e) {
             return Answer.NOT_READY; // not listening yet
+        }
+    }
+
+    /** Returns whether the HTTP port, which a node opens last, accepts connections. Needs no certificate. */
+    boolean hasOpenedAllPorts() {
+        try (Socket socket = new Socket()) {
+            socket.connect(new InetSocketAddress(layout.host(), layout.httpPort()), (int) PROBE_TIMEOUT.toMillis());
+            return true;
+        } catch (IOException e) {
+            return false;
         }
     }
 }

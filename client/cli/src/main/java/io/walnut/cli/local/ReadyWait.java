@@ -116,9 +116,10 @@ final class ReadyWait {
         }
         try {
             return client(node, clients)
-                            .status(node.layout().endpoint())
-                            .notReady()
-                            .isEmpty()
+                                    .status(node.layout().endpoint())
+                                    .notReady()
+                                    .isEmpty()
+                            && node.hasOpenedAllPorts()
                     ? NodeProcess.Answer.READY
                     : NodeProcess.Answer.NOT_READY;
         } catch (WalnutException.Unauthenticated | WalnutException.PermissionDenied | WalnutException.Interrupted e) {

@@ -11,14 +11,20 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
 import io.walnut.node.Main;
+import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -54,6 +60,9 @@ class UpWithTlsTest {
         try {
             assertThat(walnut(0, "up", "--tls", "--dir", cluster))
                     .contains("export WALNUT_CLIENT_TLS_DIR='" + certs.resolve("admin") + "'");
+            assertReadyOnlyWithItsLastPort(LocalCluster.open(cluster, LocalCluster.DEFAULT_HEAP)
+                    .nodes()
+                    .getFirst());
             walnut(0, "certs", "dev", certs, "--client", "worker");
             try (Walnut admin = client(endpoint, certs.resolve("admin")).build();
                     Walnut writer =
@@ -94,6 +103,22 @@ class UpWithTlsTest {
         assertThat(walnut(2, "up", "--tls", "--dir", dir)).contains("created without TLS");
         assertThat(walnut(2, "up", "--access-file", "access.yaml", "--dir", dir))
                 .contains("set access.file");
+    }
+
+    /** With another HTTP port in its layout, a running node looks as it does before it has opened all its ports. */
+    private static void assertReadyOnlyWithItsLastPort(NodeLayout node) throws Exception {
+        int port = FreePorts.onLoopback(1).getFirst();
+        NodeLayout starting = NodeLayout.onLoopback(
+                node.id(), node.directory(), node.dataDirectory(), node.clientPort(), node.peerPort(), port);
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            ReadyWait wait = new ReadyWait(
+                    Objects.requireNonNull(ConfigFile.value(node, "cluster.id")),
+                    List.of(new NodeProcess(starting, http)));
+            assertThat(wait.await(Duration.ZERO, _ -> {}).get("n1")).contains("was not ready");
+            try (ServerSocket _ = new ServerSocket(port, 50, InetAddress.getLoopbackAddress())) {
+                assertThat(wait.await(LocalCluster.START_TIMEOUT, _ -> {})).isEmpty();
+            }
+        }
     }
 
     private static Walnut.Builder client(String endpoint, Path files) {
