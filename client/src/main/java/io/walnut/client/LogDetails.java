@@ -15,6 +15,7 @@ import java.util.TreeMap;
  * @param writerEpoch lowest writer epoch that may append, or 0 if no writer has used one
  * @param cursorInfos the cursors, sorted by name
  * @param compactedRecords number of records between the start and the end of the log that compactions have removed
+ * @param stableOffset offset at which readers stop: the first one of the oldest open Kafka transaction, or else the end offset
  */
 public record LogDetails(
         LogInfo log,
@@ -22,9 +23,21 @@ public record LogDetails(
         long bytes,
         long writerEpoch,
         List<CursorInfo> cursorInfos,
-        long compactedRecords) {
+        long compactedRecords,
+        long stableOffset) {
     public LogDetails {
         cursorInfos = List.copyOf(cursorInfos);
+    }
+
+    /** Creates the details of a log without an open transaction. */
+    public LogDetails(
+            LogInfo log,
+            LogSettings settings,
+            long bytes,
+            long writerEpoch,
+            List<CursorInfo> cursorInfos,
+            long compactedRecords) {
+        this(log, settings, bytes, writerEpoch, cursorInfos, compactedRecords, log.endOffset());
     }
 
     static LogDetails of(io.walnut.protocol.v1.LogInfo log, io.walnut.protocol.v1.LogDetails details) {
@@ -40,7 +53,8 @@ public record LogDetails(
                 details.getBytes(),
                 details.getWriterEpoch(),
                 cursors,
-                details.getCompactedRecords());
+                details.getCompactedRecords(),
+                details.hasStableOffset() ? details.getStableOffset() : log.getEndOffset());
     }
 
     /** Returns the offsets of the cursors, sorted by name. */

@@ -3,6 +3,7 @@ package io.walnut.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.cli.log.LogCommand;
 import io.walnut.cli.tail.TailCommand;
 import io.walnut.node.service.Batches;
 import io.walnut.protocol.v1.EncodedBatch;
@@ -12,11 +13,12 @@ import io.walnut.wal.logs.ProducerEpoch;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The cleaner and {@code walnut tail} on one node, whose log has a transactional producer. */
+/** The cleaner and the command line on one node, whose log has a transactional producer. */
 class AbortedRecordsTest {
     private static final ProducerEpoch PRODUCER = new ProducerEpoch(7, 0);
     private static final int LARGE_BYTES = 100_000;
@@ -69,6 +71,26 @@ class AbortedRecordsTest {
                 .output()
                 .lines()
                 .toList();
+    }
+
+    @Test
+    void describeShowsTheStableOffsetWhileATransactionIsOpen() {
+        appendInTransaction("a", "b");
+        assertThat(describe()).containsPattern("stable_offset +0");
+        end(true);
+        assertThat(describe()).contains("end_offset").doesNotContain("stable_offset");
+        appendInTransaction("c");
+        assertThat(describe()).containsPattern("stable_offset +2");
+    }
+
+    private String describe() {
+        return cluster.run(
+                        terminal -> Objects.requireNonNull(LogCommand.withSubcommands(terminal)
+                                        .getSubcommands()
+                                        .get("describe"))
+                                .getCommand(),
+                        "log")
+                .output();
     }
 
     @Test

@@ -10,8 +10,10 @@ import java.util.List;
  *
  * @param compactedRecords the number of records between the start and the end that compactions have removed
  * @param cursors sorted by name
+ * @param stableOffset the offset at which readers stop
  */
-public record LogDescription(LogDetails details, LogPolicy policy, long compactedRecords, List<CursorLag> cursors) {
+public record LogDescription(
+        LogDetails details, LogPolicy policy, long compactedRecords, List<CursorLag> cursors, long stableOffset) {
     /** A cursor, and the number of records that it has not passed. */
     public record CursorLag(String name, CursorState state, long lag) {}
 }

@@ -267,7 +267,12 @@ public final class LogOperations {
         replica.cursors(name)
                 .forEach((cursor, state) -> cursors.add(
                         new LogDescription.CursorLag(cursor, state, replica.recordsFrom(log, state.offset()))));
-        return new LogDescription(details, replica.policy(log.id()), replica.compactedRecords(log.id()), cursors);
+        return new LogDescription(
+                details,
+                replica.policy(log.id()),
+                replica.compactedRecords(log.id()),
+                cursors,
+                replica.stableOffset(log));
     }
 
     private LogDescription descriptionAfterChange(String name) throws ServiceException {

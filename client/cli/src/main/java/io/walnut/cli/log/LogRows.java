@@ -17,6 +17,9 @@ public final class LogRows {
 
     static Map<String, @Nullable Object> row(LogDetails details) {
         Map<String, @Nullable Object> row = row(details.log());
+        if (details.stableOffset() < details.log().endOffset()) {
+            row.put("stable_offset", details.stableOffset());
+        }
         row.put("bytes", details.bytes());
         row.put("max_age_ms", orNull(details.settings().maxAgeMs()));
         row.put("max_records", orNull(details.settings().maxRecords()));
