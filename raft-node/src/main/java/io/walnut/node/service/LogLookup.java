@@ -76,7 +76,7 @@ final class LogLookup {
             confirm(call); // a leader that has been deposed without knowing it does not know logs created since then
             log = findLocally(name, logId);
         }
-        return log.orElseThrow(() -> ServiceException.notFound(name));
+        return log.orElseThrow(() -> notFound(call, name));
     }
 
     /** Returns the log with that name and id, where {@link Command#ANY_LOG} matches every id. */
@@ -88,8 +88,17 @@ final class LogLookup {
             catchUp(call, "does not know log '" + name + "'");
             log = findLocally(name, logId);
         }
-        return log.orElseThrow(
-                () -> logId == Command.ANY_LOG ? ServiceException.notFound(name) : ServiceException.deleted(name));
+        return log.orElseThrow(() -> logId == Command.ANY_LOG ? notFound(call, name) : ServiceException.deleted(name));
+    }
+
+    /** The caller may have given the name of a Kafka topic instead of that of its partition. */
+    private ServiceException notFound(CallContext call, String name) {
+        ServiceException missing = ServiceException.notFound(name);
+        String partition = name + "/0";
+        return call.may(ServiceOperation.DESCRIBE, partition)
+                        && replica.find(partition).isPresent()
+                ? ServiceException.of(missing.code(), missing.getMessage() + " (did you mean '" + partition + "'?)")
+                : missing;
     }
 
     private Optional<LogInfo> findLocally(String name, long logId) {

@@ -45,6 +45,7 @@ class NodeServiceTest {
             rights:
               - {who: "client:owner", logs: "own/*", verbs: [read, append, consume, create, alter, trim, delete]}
               - {who: "client:other", logs: "other/*", verbs: [read]}
+              - {who: "client:narrow", logs: "own/topic", verbs: [read]}
               - {who: "client:all", logs: "*", verbs: [read, append, consume, create, alter, trim, delete]}
             """;
     private static final String LOG = "own/log";
@@ -147,6 +148,18 @@ class NodeServiceTest {
                     assertThat(e.code()).isEqualTo(code);
                     assertThat(e).hasMessageContaining(message);
                 });
+    }
+
+    @Test
+    void aMissingLogPointsToPartitionZeroIfTheCallerMaySeeIt() throws Exception {
+        String missing = "there is no log 'own/topic'";
+        ThrowingCallable find = () -> service.logs().find(owner, "own/topic", Consistency.LOCAL);
+        assertThatThrownBy(find).hasMessage(missing);
+        var _ = service.logs().create(owner, "own/topic/0", Map.of(), false);
+        assertFails(Code.LOG_NOT_FOUND, missing + " (did you mean 'own/topic/0'?)", find);
+        CallContext narrow = callBy("narrow", OptionalLong.empty());
+        assertThatThrownBy(() -> service.logs().find(narrow, "own/topic", Consistency.LOCAL))
+                .hasMessage(missing);
     }
 
     @Test

@@ -45,8 +45,11 @@ public record HeapLimit(long bytes) {
                 : Optional.ofNullable(new Check(index, usage, bytes).refuses(command));
     }
 
-    /** A command for a series can add tens of megabytes, so it is judged by the usage that it would lead to. */
-    private static long seriesBytes(LogIndex index, Command command) {
+    /**
+     * Returns the heap that a command for a series would add, or 0 for any other command. That can be tens of megabytes, so such a
+     * command is judged by the usage that it would lead to.
+     */
+    public static long seriesBytes(LogIndex index, Command command) {
         return switch (command) {
             case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
             case Command.GrowSeries(long _, LogSeries series, int newCount) ->

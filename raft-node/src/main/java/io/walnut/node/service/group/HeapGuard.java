@@ -73,29 +73,34 @@ public final class HeapGuard {
 
     void check(Command command) throws ServiceException {
         MemberLimit member = smallest;
-        refuse(member, member.limit.refuses(index.get(), command));
+        Optional<Kind> refused = member.limit.refuses(index.get(), command);
+        if (refused.isPresent()) {
+            throw refusal(member, refused.get(), HeapLimit.seriesBytes(index.get(), command));
+        }
     }
 
     void check(AppendItem batch) throws ServiceException {
         MemberLimit member = smallest;
-        refuse(member, member.limit.refuses(index.get(), batch));
+        Optional<Kind> refused = member.limit.refuses(index.get(), batch);
+        if (refused.isPresent()) {
+            throw refusal(member, refused.get(), 0);
+        }
     }
 
-    private void refuse(MemberLimit member, Optional<Kind> refused) throws ServiceException {
-        if (refused.isEmpty()) {
-            return;
-        }
+    private ServiceException refusal(MemberLimit member, Kind kind, long neededBytes) {
         refusals.inc();
-        Kind kind = refused.get();
         HeapUsage usage = usage();
         String items = kind.toString().replace('-', ' ');
-        throw ServiceException.of(
+        String needed = neededBytes > 0
+                ? "the partitions of this request need another " + mebibytes(neededBytes) + "; use fewer partitions, "
+                : "";
+        return ServiceException.of(
                 Code.HEAP_FULL,
                 "the heap of node " + member.nodeId + " has no space for more " + items + ": the state takes "
                         + mebibytes(usage.bytes()) + " ("
                         + mebibytes(usage.of(kind).bytes()) + " for "
                         + usage.of(kind).count() + " " + items + "), and its limit is "
-                        + mebibytes(member.limit.bytes()) + " (limits.heap-percent); " + advice(kind)
+                        + mebibytes(member.limit.bytes()) + " (limits.heap-percent); " + needed + advice(kind)
                         + ", or raise WALNUT_HEAP on every node");
     }
 

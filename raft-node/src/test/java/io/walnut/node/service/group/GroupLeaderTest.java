@@ -39,6 +39,7 @@ class GroupLeaderTest {
     @TempDir
     Path directory = Path.of(".");
 
+    private NodeConfig config;
     private RaftGroupNode group;
     private GroupReplica replica;
     private GroupLeader leader;
@@ -46,7 +47,7 @@ class GroupLeaderTest {
     @BeforeEach
     void start() throws Exception {
         int port = FreePorts.onLoopback(1).getFirst();
-        NodeConfig config = NodeConfig.load(
+        config = NodeConfig.load(
                 null,
                 Map.of(),
                 Map.of(
@@ -105,6 +106,14 @@ class GroupLeaderTest {
                         new PageReader.Query(offset, log.endOffset(), Long.MAX_VALUE, Long.MAX_VALUE, null),
                         Runnable::run));
         return Objects.requireNonNull(failure);
+    }
+
+    @Test
+    void refusedPartitionsAreReportedWithTheHeapThatTheyNeed() {
+        HeapGuard guard = new HeapGuard(group.logs().pages()::index, config, 2 << 20, new NodeMetrics().heapRefused);
+        assertThatThrownBy(() -> guard.check(new Command.CreateSeries(0, "topic", 50_000, Map.of(), "")))
+                .hasMessageContaining("its limit is 1.2 MiB")
+                .hasMessageFindingMatch("need another [1-9][0-9.]+ MiB; use fewer partitions");
     }
 
     @Test

@@ -64,7 +64,9 @@ public final class Topics {
     public static void checkName(String topic) {
         Optional<String> problem = LogName.problem(topic);
         if (problem.isPresent()) {
-            throw new InvalidTopicException(problem.get().replaceFirst("^log", "topic"));
+            // Kafka's clients can use an existing log with a slash in its name, but cannot create one.
+            throw new InvalidTopicException(
+                    problem.get().replaceFirst("^log", "topic").replaceFirst(" and /$", ""));
         }
         if (isReserved(topic)) {
             throw new InvalidTopicException(

@@ -117,6 +117,10 @@ class TopicAdminTest {
     void invalidOrOnlyValidatedTopicsAreNotCreated() throws Exception {
         assertFails(create("bad", 0, Map.of()), InvalidPartitionsException.class);
         assertFails(create("bad", Topics.MAX_PARTITIONS + 1, Map.of()), InvalidPartitionsException.class);
+        assertThatThrownBy(create("a b", 1, Map.of())::get)
+                .cause()
+                .isInstanceOf(InvalidTopicException.class)
+                .hasMessageEndingWith("allowed are A-Z a-z 0-9 . _ -");
         assertFails(create("bad/name", 1, Map.of()), InvalidTopicException.class);
         for (Map<String, String> configs : List.of(
                 Map.of("no.such", "1"),
