@@ -85,6 +85,32 @@ class WalnutCliTest {
     }
 
     @Test
+    void creatingALogBesideATopicOfItsNameWarns() {
+        for (String log : List.of("a/0", "b", "c/01", "c", "dd", "d/0")) {
+            assertThat(walnut("log", "create", log).err()).isEmpty();
+        }
+        Run plain = walnut("log", "create", "a");
+        assertThat(plain.code()).isZero();
+        assertThat(plain.err()).contains("cannot see the log 'a'", "'a/0'");
+        Run partition = walnut("append", "--create", "b/0");
+        assertThat(partition.code()).isZero();
+        assertThat(partition.err()).contains("cannot see the log 'b'", "'b/0'");
+    }
+
+    @Test
+    void removingTheOffsetsOfKafkaGroupsNeedsForce() {
+        String log = "_kafka/groups";
+        walnut("a\n".getBytes(UTF_8), "append", "--create", log);
+        for (Run refused : List.of(walnut("trim", log, "1"), walnut("log", "rm", log))) {
+            assertThat(refused.code()).isEqualTo(2);
+            assertThat(refused.err()).contains("offsets of all Kafka consumer groups", "--force");
+        }
+        assertThat(walnut("read", log).out()).isEqualTo("a\n");
+        assertThat(walnut("trim", log, "1", "--force").code()).isZero();
+        assertThat(walnut("log", "rm", log, "--force").code()).isZero();
+    }
+
+    @Test
     void aFileComesBackByteForByte() throws IOException {
         Random random = new Random(7);
         ByteArrayOutputStream text = new ByteArrayOutputStream();

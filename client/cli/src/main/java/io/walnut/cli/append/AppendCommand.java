@@ -1,5 +1,6 @@
 package io.walnut.cli.append;
 
+import io.walnut.cli.log.KafkaLogs;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.RootCommand;
 import io.walnut.cli.output.BadInputException;
@@ -191,7 +192,7 @@ public final class AppendCommand implements Callable<Integer> {
 
     private void requireLog(Walnut walnut) throws IOException {
         if (create) {
-            walnut.createLogIfAbsent(log);
+            KafkaLogs.warnIfHidden(walnut, walnut.createLogIfAbsent(log), terminal);
             return;
         }
         try {

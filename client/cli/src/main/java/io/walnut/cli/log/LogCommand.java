@@ -68,9 +68,9 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             LogSettings limits = settings.on(LogSettings.KEEP_ALL);
-            client.output.print(
-                    terminal,
-                    LogRows.row(ifAbsent ? walnut.createLogIfAbsent(log, limits) : walnut.createLog(log, limits)));
+            LogInfo created = ifAbsent ? walnut.createLogIfAbsent(log, limits) : walnut.createLog(log, limits);
+            client.output.print(terminal, LogRows.row(created));
+            KafkaLogs.warnIfHidden(walnut, created, terminal);
         }
     }
 
@@ -215,12 +215,19 @@ public final class LogCommand implements Runnable {
         @Parameters(paramLabel = "LOG", description = "Name of the log.")
         String log;
 
+        @Option(
+                names = "--force",
+                description =
+                        "Allow this for " + KafkaLogs.GROUPS + ", although Kafka consumer groups lose their offsets.")
+        boolean force;
+
         Rm(Terminal terminal) {
             super(terminal);
         }
 
         @Override
         protected void run(Walnut walnut) throws IOException {
+            KafkaLogs.protectGroups(client.spec, log, force);
             walnut.delete(log);
             Map<String, @Nullable Object> removed = new LinkedHashMap<>();
             removed.put("removed", log);
