@@ -129,6 +129,8 @@ public final class NewCluster {
                             .append(": ")
                             .append(Output.json(value))
                             .append('\n'));
+            yaml.append("# The Kafka port is off. To serve Kafka clients, set a free port on every member:\n")
+                    .append("# kafka.port: 7423\n");
             DurableFiles.replace(file(first, member), UTF_8.encode(yaml.toString()));
         }
     }

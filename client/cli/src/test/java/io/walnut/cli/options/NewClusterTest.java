@@ -37,6 +37,8 @@ class NewClusterTest {
         NodeConfig config =
                 NodeConfig.load(file, Map.of(), Map.of("cluster.join", "always", "limits.connections", "50"));
         assertThat(config.security().exposed()).isEqualTo(plaintext);
+        assertThat(config.kafka().port()).isZero();
+        assertThat(Files.readString(file)).contains("\n# kafka.port: 7423\n");
         assertThat(Files.readString(file)).contains("config.version: \"2\"");
         assertThat(Files.readString(file).contains("tls.allow-plaintext")).isEqualTo(plaintext);
     }
