@@ -109,14 +109,20 @@ final class MembershipApi {
             access.checkPartition(call, ServiceOperation.DESCRIBE, topic, 0).maybeThrow();
         }
         EmbeddedCoordinator coordinator = groups.coordinator();
-        if (data.memberEpoch() == ConsumerGroupHeartbeatRequest.JOIN_GROUP_MEMBER_EPOCH) {
+        boolean joins = data.memberEpoch() == ConsumerGroupHeartbeatRequest.JOIN_GROUP_MEMBER_EPOCH;
+        if (joins) {
             coordinator.heap().admitMember(data.groupId());
         }
         if (data.memberEpoch() >= 0 && (!subscribed.isEmpty() || data.subscribedTopicRegex() != null)) {
             coordinator.images().include(subscribed, data.subscribedTopicRegex());
         }
         var context = new RegexAuthorizer.MemberContext(request.context(), topic -> access.maySee(call, topic, 0));
-        return new ConsumerGroupHeartbeatResponse(
-                coordinator.ask(kafka -> kafka.consumerGroupHeartbeat(context, data)));
+        var response = coordinator.ask(kafka -> kafka.consumerGroupHeartbeat(context, data));
+        if (joins && response.errorCode() == Errors.UNKNOWN_SERVER_ERROR.code()) {
+            // Kafka 4.4 fails to convert a classic group during its first rebalance (ConsumerGroup.fromClassicGroup).
+            // The coordinator has logged the cause. Its error code would end the consumer.
+            throw Errors.COORDINATOR_LOAD_IN_PROGRESS.exception("the group cannot accept a member now; try again");
+        }
+        return new ConsumerGroupHeartbeatResponse(response);
     }
 }

@@ -15,10 +15,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
+import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.topic.Topics;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,9 +33,11 @@ import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.GroupListing;
 import org.apache.kafka.clients.admin.NewPartitions;
+import org.apache.kafka.clients.consumer.ConsumerPartitionAssignor.Subscription;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
+import org.apache.kafka.clients.consumer.internals.ConsumerProtocol;
 import org.apache.kafka.common.GroupType;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
@@ -40,6 +45,8 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.ConsumerGroupHeartbeatResponse;
+import org.apache.kafka.common.requests.JoinGroupRequest;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.group.GroupCoordinatorRecordSerde;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
@@ -138,6 +145,35 @@ class ConsumerGroupsTest {
             await("it has the first topic", () -> assignment(consumer).equals(Set.of(first)));
             cluster.walnut().createLog("match-2");
             await("it has both", () -> assignment(consumer).equals(Set.of(first, new TopicPartition("match-2", 0))));
+        }
+    }
+
+    @Test
+    @Tag("full") // the first rebalance takes three seconds
+    void memberOfTheNewProtocolWaitsForTheFirstRebalanceOfAClassicGroup() throws IOException {
+        createTopic(admin, "mixed", 1);
+        assertThat(offsets(admin, "mixed")).isEmpty(); // loads the coordinator
+        var join = GroupRequests.joinRequest("mixed").data().setProtocolType("consumer");
+        join.protocols()
+                .iterator()
+                .next()
+                .setMetadata(Utils.toArray(ConsumerProtocol.serializeSubscription(new Subscription(List.of("mixed")))));
+        int port = cluster.port(cluster.leader(), "kafka");
+        try (var classic = new RawConnection(port)) {
+            classic.send(new JoinGroupRequest(join, (short) 3));
+            await(
+                    "the group exists",
+                    () -> get(admin.listGroups().all()).stream()
+                            .anyMatch(group -> group.groupId().equals("mixed")));
+            Set<Errors> answers = EnumSet.noneOf(Errors.class);
+
+            await("the new member has joined", () -> {
+                answers.add(GroupRequests.errorOf(
+                        GroupRequests.call(port, GroupRequests.subscribeRequest("mixed", "mixed"))));
+                return answers.contains(Errors.NONE);
+            });
+
+            assertThat(answers).isSubsetOf(Errors.COORDINATOR_LOAD_IN_PROGRESS, Errors.NONE);
         }
     }
 
