@@ -2,10 +2,16 @@ package io.walnut.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.MethodDescriptor;
 import io.walnut.cli.cluster.ClusterHash;
 import io.walnut.cli.cluster.HashCommand;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.client.Record;
+import io.walnut.client.Walnut;
 import io.walnut.protocol.admin.v1.HashRequest;
 import io.walnut.protocol.admin.v1.HashResponse;
 import io.walnut.protocol.admin.v1.HashServiceGrpc;
@@ -62,6 +68,39 @@ class ClusterHashTest {
                 assertThat(ran.exitCode()).isEqualTo(ExitCode.DAMAGED);
                 assertThat(ran.output()).containsPattern("n1 +1 +" + one).contains("different records");
             });
+        }
+    }
+
+    /** Aborted transactions and the compaction of committed offsets do that all the time. */
+    @Test
+    void theComparisonEndsWhileNewRecordsKeepBeingRemoved() throws Exception {
+        try (StorageCluster cluster = new StorageCluster(directory)) {
+            cluster.walnut.createLog("busy");
+            cluster.walnut.createLog("kept");
+            cluster.append("kept", 0, 10);
+            String expected = cluster.hash().hash();
+            ClientInterceptor replacesTheRecord = new ClientInterceptor() {
+                @Override
+                public <Q, R> ClientCall<Q, R> interceptCall(
+                        MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+                    if (method.getFullMethodName()
+                            .equals(HashServiceGrpc.getHashMethod().getFullMethodName())) {
+                        cluster.walnut.trim(
+                                "busy",
+                                cluster.walnut
+                                        .append("busy", Record.of(new byte[1]))
+                                        .firstOffset());
+                    }
+                    return next.newCall(method, options);
+                }
+            };
+
+            try (Walnut walnut = Walnut.builder()
+                    .endpoints(cluster.members.endpoints())
+                    .interceptor(replacesTheRecord)
+                    .build()) {
+                assertThat(ClusterHash.of(walnut).hash()).isEqualTo(expected);
+            }
         }
     }
 

@@ -114,6 +114,8 @@ public final class ClusterHash {
             if (first == null) {
                 continue;
             }
+            // A later attempt must not include newer records, which are the most likely ones to be removed.
+            next.setIndex(first.getIndex());
             HashRequest range = HashRequest.newBuilder()
                     .setFrom(next.getFrom())
                     .setTo(first.getNext())
