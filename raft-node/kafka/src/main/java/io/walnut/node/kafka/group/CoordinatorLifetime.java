@@ -67,7 +67,10 @@ final class CoordinatorLifetime {
     <T> T await(CompletableFuture<T> future, BooleanSupplier givesUp) throws ServiceException {
         do {
             try {
-                return future.get(CHECK_MS, TimeUnit.MILLISECONDS);
+                T result = future.get(CHECK_MS, TimeUnit.MILLISECONDS);
+                // A coordinator that shuts down answers UNKNOWN_SERVER_ERROR, after which clients do not retry.
+                check();
+                return result;
             } catch (TimeoutException e) {
                 check();
             } catch (ExecutionException e) {

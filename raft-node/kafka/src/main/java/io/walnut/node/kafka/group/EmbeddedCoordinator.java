@@ -223,6 +223,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
 
     @Override
     public void close() {
+        lifetime.end("it has failed");
         kafka.shutdown();
         metrics.close();
     }

@@ -84,7 +84,6 @@ final class GroupAdminApi {
             EmbeddedCoordinator coordinator = groups.coordinator();
             ListGroupsResponseData all = coordinator.ask(
                     kafka -> kafka.listGroups(request.context(), request.body().data()));
-            coordinator.requireCurrent(); // one that has stopped meanwhile lists nothing, without an error
             return new ListGroupsResponse(all.setGroups(all.groups().stream()
                     .filter(group -> call.may(ServiceOperation.DESCRIBE, GroupAccess.resource(group.groupId())))
                     .toList()));
