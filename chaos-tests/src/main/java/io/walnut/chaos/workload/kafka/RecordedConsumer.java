@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
@@ -29,7 +30,9 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.RetriableException;
+import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.jspecify.annotations.Nullable;
 
@@ -41,7 +44,7 @@ final class RecordedConsumer implements ConsumerRebalanceListener, AutoCloseable
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(200);
     private static final int REJOIN_ONE_IN = 300;
 
-    private final KafkaConsumer<byte[], byte[]> consumer;
+    private final Supplier<KafkaConsumer<byte[], byte[]>> consumers;
     private final WorkloadGroup group;
     private final Recorder recorder;
     private final Random random;
@@ -53,24 +56,32 @@ final class RecordedConsumer implements ConsumerRebalanceListener, AutoCloseable
 
     private final Map<TopicPartition, OffsetAndMetadata> uncommitted = new HashMap<>();
     private final List<PartitionCall> committing = new ArrayList<>();
+    private KafkaConsumer<byte[], byte[]> consumer;
     private long pollInvoked;
 
     RecordedConsumer(Workload.Context context, WorkloadGroup group, GroupProtocol protocol, String rack) {
-        this.consumer = new KafkaConsumer<>(
+        this.consumers = () -> new KafkaConsumer<>(
                 KafkaClientSettings.consumer(context, group, protocol, rack),
                 new ByteArrayDeserializer(),
                 new ByteArrayDeserializer());
+        this.consumer = consumers.get();
         this.group = group;
         this.recorder = context.recorder();
         this.random = context.random();
         this.commits = new PartitionProcesses(recorder);
     }
 
-    /** Polls once. Now and then, it first leaves the group and joins it again. An error that is not retriable fails the run. */
+    /** Polls once. Now and then, it first leaves the group and joins it again. An unexpected error fails the run. */
     ConsumerRecords<byte[], byte[]> poll() {
         try {
             return pollOrThrow();
         } catch (RetriableException e) {
+            return ConsumerRecords.empty();
+        } catch (UnknownMemberIdException | GroupIdNotFoundException e) {
+            // A KIP-848 member keeps its id, so a delayed request to leave can remove it after it has joined again.
+            close();
+            uncommitted.clear();
+            consumer = consumers.get();
             return ConsumerRecords.empty();
         }
     }
@@ -174,7 +185,7 @@ final class RecordedConsumer implements ConsumerRebalanceListener, AutoCloseable
         try {
             consumer.close(CloseOptions.timeout(KafkaClientSettings.CALL_TIMEOUT));
         } catch (KafkaException e) {
-            // The run is over, so it does not matter whether the member has left its group.
+            // If the member has not left its group, its session expires.
         } finally {
             endCommit(new KafkaException("the consumer was closed"));
         }
