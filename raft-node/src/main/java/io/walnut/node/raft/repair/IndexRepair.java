@@ -117,6 +117,9 @@ final class IndexRepair {
         if (files != null) {
             files.verify(name, pace);
             files.repairFromCopies();
+            if (files.needsImage()) {
+                store.snapshots().outdate(); // they name a lost layer
+            }
         }
     }
 

@@ -10,6 +10,7 @@ import io.walnut.wal.SealedFiles.Part;
 import io.walnut.wal.WalClosedException;
 import io.walnut.wal.WalRangeException;
 import io.walnut.wal.WalTrimmedException;
+import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -423,6 +424,7 @@ final class MaintenanceLoop {
         snapshotsAt = now() + SPARE_EVERY;
         // A scrub or repair is not complete while another thread is still replacing the snapshots.
         if (store.snapshots().isOutdated()
+                || IndexRepair.files(store).filter(IndexMaintenance::needsImage).isPresent()
                 || (checkLinks && (store.snapshots().remainsOutdated() || files.haveOldLinks()))) {
             renewSnapshot();
         }
