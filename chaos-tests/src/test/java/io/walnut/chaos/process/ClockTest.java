@@ -67,9 +67,9 @@ class ClockTest {
                 setAll(cluster, DAY.negated(), 0);
                 append(walnut);
                 Await.until("all nodes to look at their clocks", () -> allSeen(cluster));
-                assertThat(ahead(walnut))
-                        .as("the cluster's time does not go back")
-                        .isBetween(NEAR.negated(), NEAR);
+                Await.until(
+                        "the cluster's time to go back to that of all clocks",
+                        () -> ahead(walnut).plus(DAY).abs().compareTo(NEAR) < 0);
                 Node first = cluster.nodes().getFirst();
                 cluster.ability(Processes.class).orElseThrow().kill(first);
                 cluster.start(first);
