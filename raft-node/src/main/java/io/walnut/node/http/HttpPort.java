@@ -1,13 +1,10 @@
 package io.walnut.node.http;
 
-import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.channel.socket.ChannelInputShutdownEvent;
@@ -36,7 +33,6 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -102,29 +98,18 @@ public final class HttpPort implements AutoCloseable {
         this.health = health;
         this.metrics = Scrape.handler(metrics, build);
         this.threads = new PortThreads("http", 1);
-        ChannelFuture bound = new ServerBootstrap()
-                .group(threads.group())
-                .channelFactory(PortThreads::newListener)
-                .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true)
-                .childHandler(new ChannelInitializer<>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                        channel.pipeline()
-                                .addLast(
-                                        new HttpServerCodec(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEADER_BYTES)),
-                                        new Exchange(gate.accept(channel)));
-                    }
-                })
-                .bind(address)
-                .awaitUninterruptibly();
-        if (!bound.isSuccess()) {
+        try {
+            listener = threads.listen("HTTP", address, channel -> {
+                channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+                channel.pipeline()
+                        .addLast(
+                                new HttpServerCodec(new HttpDecoderConfig().setMaxHeaderSize(MAX_HEADER_BYTES)),
+                                new Exchange(gate.accept(channel)));
+            });
+        } catch (IOException e) {
             threads.close();
-            throw new IOException(
-                    "cannot open the HTTP port at " + address + ": "
-                            + bound.cause().getMessage(),
-                    bound.cause());
+            throw e;
         }
-        listener = bound.channel();
     }
 
     private final class Exchange extends SimpleChannelInboundHandler<HttpObject> {
@@ -256,7 +241,7 @@ public final class HttpPort implements AutoCloseable {
 
     @Override
     public void close() {
-        boolean _ = listener.close().awaitUninterruptibly(1, TimeUnit.SECONDS);
+
         gate.close();
         threads.close();
     }

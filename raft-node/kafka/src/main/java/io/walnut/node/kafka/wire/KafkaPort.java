@@ -1,12 +1,6 @@
 package io.walnut.node.kafka.wire;
 
-import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
-import io.grpc.netty.shaded.io.netty.channel.ChannelFactory;
-import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
-import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
-import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
-import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.walnut.node.config.BrokerIds;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
@@ -15,6 +9,7 @@ import io.walnut.node.net.PortThreads;
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Listens on the Kafka port, and on the external one if it is configured. Both share their limits. Thread-safe. */
@@ -60,26 +55,10 @@ public final class KafkaPort implements AutoCloseable {
     }
 
     private void listen(String host, int port, boolean external) throws IOException {
-        ChannelFactory<ServerChannel> listeners = PortThreads::newListener;
-        ChannelFuture bound = new ServerBootstrap()
-                .group(threads.group())
-                .channelFactory(listeners)
-                .option(ChannelOption.SO_REUSEADDR, true)
-                .childOption(ChannelOption.SO_KEEPALIVE, true)
-                .childHandler(new ChannelInitializer<>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                        new KafkaConnection(KafkaPort.this, channel, gate.accept(channel), external).start();
-                    }
-                })
-                .bind(host, port)
-                .awaitUninterruptibly();
-        if (!bound.isSuccess()) {
-            throw new IOException(
-                    "cannot open the Kafka port " + port + " on " + host + ": "
-                            + bound.cause().getMessage(),
-                    bound.cause());
-        }
+        Channel _ = threads.listen(
+                "Kafka",
+                new InetSocketAddress(host, port),
+                channel -> new KafkaConnection(this, channel, gate.accept(channel), external).start());
     }
 
     @Override
