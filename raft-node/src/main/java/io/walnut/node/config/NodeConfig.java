@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param openSegments sealed segments that the WAL keeps open
  * @param electionTimeout shortest time without a leader after which a node stands for election
  * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
+ * @param tierStore where archived records are stored; empty if tiered storage is off
  */
 public record NodeConfig(
         String nodeId,
@@ -44,7 +45,8 @@ public record NodeConfig(
         ClientQuota quota,
         long catchUpBytes,
         SecurityConfig security,
-        TracingConfig tracing) {
+        TracingConfig tracing,
+        Optional<ObjectStoreConfig> tierStore) {
 
     /** When a node with an empty directory only waits for an existing cluster, and does not help to found one. */
     public enum Join {
@@ -163,7 +165,8 @@ public record NodeConfig(
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
                 get(values, Settings.CATCH_UP_BYTES),
                 SecurityConfig.of(values),
-                TracingConfig.of(values));
+                TracingConfig.of(values),
+                ObjectStoreConfig.ofTier(values));
         config.checkConsistency();
         return config;
     }

@@ -193,6 +193,47 @@ final class Settings {
             Settings::pathOrNone,
             "log of changes and refusals; auto is audit.log in the data directory with TLS, and none without");
 
+    static final Setting<Optional<String>> TIER_LOCATION = new Setting<>(
+            "tier.location",
+            "none",
+            noneOr(ObjectStoreConfig::checkLocation),
+            "where archived records are stored: s3://BUCKET/PREFIX, or a directory that all members share");
+    static final Setting<Optional<String>> TIER_S3_ENDPOINT = new Setting<>(
+            "tier.s3.endpoint",
+            "none",
+            noneOr(S3Config::checkEndpoint),
+            "https://HOST:PORT of a store other than Amazon S3");
+    static final Setting<Optional<String>> TIER_S3_REGION =
+            new Setting<>("tier.s3.region", "none", noneOr(Settings::id), "region of the bucket");
+    static final Setting<Boolean> TIER_S3_PATH_STYLE = new Setting<>(
+            "tier.s3.path-style",
+            "true",
+            Settings::bool,
+            "whether URLs name the bucket in the path, rather than in the host name");
+    static final Setting<Optional<Path>> TIER_S3_CA =
+            optionalPath("tier.s3.ca", "PEM file with the CAs to trust for the store, instead of those of the JDK");
+    static final Setting<S3Config.CredentialSource> TIER_S3_CREDENTIALS = new Setting<>(
+            "tier.s3.credentials",
+            "static",
+            S3Config.CredentialSource::parse,
+            "source of credentials: static, web-identity, container or instance");
+    static final Setting<Optional<Path>> TIER_S3_ACCESS_KEY_FILE =
+            optionalPath("tier.s3.access-key-file", "file with the id of a static access key");
+    static final Setting<Optional<Path>> TIER_S3_SECRET_KEY_FILE =
+            optionalPath("tier.s3.secret-key-file", "file with the secret of a static access key");
+    static final Setting<Duration> TIER_S3_TIMEOUT = new Setting<>(
+            "tier.s3.timeout",
+            "1m",
+            duration(Duration.ofMillis(100), Duration.ofMinutes(10)),
+            "longest time for one attempt of a request to the store");
+    static final Setting<Optional<Path>> TIER_KEY_FILE =
+            optionalPath("tier.encryption.key-file", "file with the keys that encrypt archived records");
+    static final Setting<Boolean> TIER_READ_UNENCRYPTED = new Setting<>(
+            "tier.encryption.read-unencrypted",
+            "false",
+            Settings::bool,
+            "whether to accept objects that were archived before encryption was turned on");
+
     static final Setting<Optional<URI>> TRACING_ENDPOINT = new Setting<>(
             "tracing.endpoint",
             "none",
@@ -282,6 +323,17 @@ final class Settings {
             TRACING_ENDPOINT,
             TRACING_SAMPLE_RATE,
             TRACING_MAX_RATE,
+            TIER_LOCATION,
+            TIER_S3_ENDPOINT,
+            TIER_S3_REGION,
+            TIER_S3_PATH_STYLE,
+            TIER_S3_CA,
+            TIER_S3_CREDENTIALS,
+            TIER_S3_ACCESS_KEY_FILE,
+            TIER_S3_SECRET_KEY_FILE,
+            TIER_S3_TIMEOUT,
+            TIER_KEY_FILE,
+            TIER_READ_UNENCRYPTED,
             VERSION);
 
     /** Variables that are not settings of a node. The launchers, the client, logging, tests and the Compose file use them. */
@@ -357,6 +409,10 @@ final class Settings {
 
     private static Optional<Path> pathOrNone(String text) {
         return text.equals("none") ? Optional.empty() : Optional.of(path(text));
+    }
+
+    private static Function<String, Optional<String>> noneOr(Function<String, String> check) {
+        return text -> text.equals("none") ? Optional.empty() : Optional.of(check.apply(text));
     }
 
     private static Path path(String text) {
