@@ -349,7 +349,7 @@ public abstract sealed class ServiceException extends Exception {
                     TOO_MANY_CURSORS,
                     TRANSACTION_STATE,
                     TRANSACTION_LIMIT,
-                    TOO_MANY_PRODUCERS -> "";
+                    SETTINGS_CONFLICT, TOO_MANY_PRODUCERS -> "";
         };
     }
 
@@ -363,7 +363,7 @@ public abstract sealed class ServiceException extends Exception {
             case CURSOR_MOVED -> Code.CURSOR_MOVED;
             case CURSOR_LEASED -> Code.CURSOR_LEASED;
             // ABORTED is never the reason: another batch of the same call was refused.
-            case INVALID_NAME, MALFORMED, ABORTED, TOO_MANY_CURSORS, TOO_MANY_PRODUCERS -> Code.INVALID_ARGUMENT;
+            case INVALID_NAME, MALFORMED, ABORTED, TOO_MANY_CURSORS, SETTINGS_CONFLICT, TOO_MANY_PRODUCERS -> Code.INVALID_ARGUMENT;
             case OUT_OF_SEQUENCE -> Code.OUT_OF_SEQUENCE;
             case FENCED -> Code.FENCED;
             case SERIES_CHANGED -> Code.UNAVAILABLE;

@@ -19,7 +19,7 @@ class BatchIndex {
     private static final int SMALL_BYTES = 64;
     private static final byte[] EMPTY = {};
 
-    private long startOffset;
+    private long localOffset; // the start of the log, unless it has archived records
     private long endOffset;
     private long lastTimestampMs; // of the last batch, even if it was trimmed; 0 if there never was one
     private long lastLsn; // no batch has a higher one
@@ -44,7 +44,7 @@ class BatchIndex {
 
     /** Creates a copy in constant time. Batches may be dropped from it, but not added. */
     BatchIndex(BatchIndex other) {
-        startOffset = other.startOffset;
+        localOffset = other.localOffset;
         endOffset = other.endOffset;
         lastTimestampMs = other.lastTimestampMs;
         lastLsn = other.lastLsn;
@@ -54,8 +54,8 @@ class BatchIndex {
         filed = other.filed;
     }
 
-    final long startOffset() {
-        return startOffset;
+    final long localOffset() {
+        return localOffset;
     }
 
     final long endOffset() {
@@ -75,7 +75,7 @@ class BatchIndex {
         if (end != endOffset) {
             closeChunk(); // the last batch is gone, so the next one cannot be stored as a difference to it
         }
-        startOffset = start;
+        localOffset = start;
         endOffset = end;
         lastTimestampMs = lastAppendMs;
     }
@@ -219,7 +219,7 @@ class BatchIndex {
      * @param offsets the offsets that are live before and may not be afterwards
      */
     final void remove(LiveOffsets before, LiveOffsets after, OffsetRanges offsets, Consumer<Chunk> dropped) {
-        startOffset = after.start();
+        localOffset = after.start();
         if (offsets.size() == 0) {
             return;
         }
@@ -309,7 +309,7 @@ class BatchIndex {
 
     /** Returns whether each offset of the log is in a batch, in a file or in these ranges, and no batch lies beyond the end. */
     final boolean hasAllBut(OffsetRanges removed) {
-        long next = filed == null ? startOffset : heapOffset();
+        long next = filed == null ? localOffset : heapOffset();
         for (int i = 0; i < chunks(); i++) {
             for (Chunk chunk = chunk(i); chunk.next(); ) {
                 if (removed.skip(next) < chunk.baseOffset()) {

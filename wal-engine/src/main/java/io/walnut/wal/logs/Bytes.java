@@ -47,6 +47,12 @@ final class Bytes {
         return source.getLong();
     }
 
+    byte[] array(int length) {
+        byte[] bytes = new byte[length];
+        source.get(bytes);
+        return bytes;
+    }
+
     String string() throws MalformedException {
         int length = Short.toUnsignedInt(source.getShort());
         if (length > source.remaining()) {

@@ -1,6 +1,9 @@
 package io.walnut.wal.logs;
 
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -372,6 +375,34 @@ public sealed interface Command {
         }
     }
 
+    /**
+     * Adds a pack that is in the object store and has been verified, and releases the local batches and the older extents that it covers.
+     * An extent that no longer fits its log is skipped. Rejected if the id of the pack is barred; bars all ids up to that one.
+     */
+    record Archive(Pack pack, List<Extent> extents) implements Command {
+        public Archive {
+            extents = List.copyOf(extents);
+            for (Extent extent : extents) {
+                if (!extent.pack().equals(pack.id()) || extent.position() + extent.length() > pack.bytes()) {
+                    throw new IllegalArgumentException(extent + " is not in " + pack);
+                }
+            }
+        }
+    }
+
+    /**
+     * Bars all pack ids up to {@code barred}, notes the time in the packs that have become partly dead or unused, and forgets those that have been
+     * unused for {@code delayMs}. Only then may they be deleted.
+     */
+    record SweepPacks(long timestampMs, long delayMs, PackId barred) implements Command {}
+
+    /** Says that all needed packs have been {@linkplain Pack#ownedBy copied} for the cluster with this history id. A restore writes this command. */
+    record AdoptPacks(String history) implements Command {
+        public AdoptPacks {
+            history = Pack.checkHistory(history);
+        }
+    }
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -387,12 +418,14 @@ public sealed interface Command {
     /** Returns the version that the state must have for this command. */
     default int stateVersion() {
         return switch (this) {
-            case Configure configure when configure.changes().containsKey(Setting.MIN_COMPACTION_LAG_MS) -> 3;
+            case Configure configure
+            when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
             case Append append when AppendItem.needFlags(append.items()) -> 3;
             case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
+            case Archive _, SweepPacks _, AdoptPacks _ -> 3;
             case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
             case InitTransactions _, JoinTransaction _, EndTransaction _, ExpireTransactions _ -> 3;
         };

@@ -20,6 +20,9 @@ import io.walnut.wal.logs.Command.Transaction;
 import io.walnut.wal.logs.Command.Trim;
 import io.walnut.wal.logs.Command.Upgrade;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
@@ -64,6 +67,9 @@ import java.util.TreeMap;
  *  join           | 1 | 29 | timestamp i64 | id | producer | logs u32 | log id u64 ... |
  *  end            | 1 | 30 | timestamp i64 | id | producer | commit u8 |
  *  expire ids     | 1 | 31 | timestamp i64 | idle ms i64 | producers u32 | producer id u64 ... |
+ *  archive        | 1 | 32 | term i64 | number i64 | history | bytes i32 | crc32c u32 | extents u32 | {@link Extent} ... |
+ *  sweep packs    | 1 | 33 | timestamp i64 | delay ms i64 | term i64 | number i64 |
+ *  adopt packs    | 1 | 34 | 0 i64 | history |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -188,6 +194,18 @@ final class CommandCodec {
                         .i64(idleMs)
                         .ids(producerIds)
                         .finish();
+            case Command.Archive(Pack pack, List<Extent> extents) ->
+                new FieldWriter(32)
+                        .pack(pack.id())
+                        .text(pack.history())
+                        .i32(pack.bytes())
+                        .i32(pack.crc32c())
+                        .extents(extents)
+                        .finish();
+            case Command.SweepPacks(long timestampMs, long delayMs, PackId barred) ->
+                new FieldWriter(33).i64(timestampMs).i64(delayMs).pack(barred).finish();
+            case Command.AdoptPacks(String history) ->
+                new FieldWriter(34).i64(0).text(history).finish();
             case Append append -> append(append);
             case Configure configure -> configure(configure);
             case Expire(long timestampMs, List<Long> logIds) -> {
@@ -424,6 +442,16 @@ final class CommandCodec {
 
         FieldWriter producer(ProducerEpoch producer) {
             return i64(producer.producerId()).i32(producer.epoch());
+        }
+
+        FieldWriter pack(PackId id) {
+            return i64(id.term()).i64(id.number());
+        }
+
+        FieldWriter extents(List<Extent> extents) {
+            room(4 + Extent.BYTES * extents.size()).putInt(extents.size());
+            extents.forEach(extent -> target.put(extent.encode()));
+            return this;
         }
 
         FieldWriter ids(List<Long> ids) {

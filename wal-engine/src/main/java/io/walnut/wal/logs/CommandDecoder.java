@@ -21,6 +21,9 @@ import io.walnut.wal.logs.Command.Trim;
 import io.walnut.wal.logs.Command.Upgrade;
 import io.walnut.wal.logs.CommandCodec.ItemPrefix;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
@@ -35,7 +38,11 @@ final class CommandDecoder {
     private CommandDecoder() {}
 
     static Command decode(ByteBuffer source) throws MalformedException {
-        return Bytes.decode("command", source, CommandDecoder::decode);
+        try {
+            return Bytes.decode("command", source, CommandDecoder::decode);
+        } catch (IllegalArgumentException e) { // a value has refused its fields
+            throw new MalformedException("command: " + e.getMessage());
+        }
     }
 
     private static Command decode(Bytes bytes) throws MalformedException {
@@ -153,6 +160,20 @@ final class CommandDecoder {
                 }
                 yield new Command.ExpireTransactions(first, idleMs, ids(bytes));
             }
+            case 32 -> {
+                var pack = new Pack(new PackId(first, bytes.i64()), bytes.string(), bytes.i32(), bytes.i32());
+                var extents = new ArrayList<Extent>();
+                for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
+                    extents.add(Extent.decode(bytes.array(Extent.BYTES)));
+                }
+                yield new Command.Archive(pack, extents);
+            }
+            case 33 ->
+                new Command.SweepPacks(
+                        positive("the timestamp", first),
+                        positive("the delay", bytes.i64()),
+                        new PackId(bytes.i64(), bytes.i64()));
+            case 34 -> new Command.AdoptPacks(bytes.string());
             default -> throw new MalformedException("command: kind " + kind + " is unknown");
         };
     }
@@ -246,12 +267,8 @@ final class CommandDecoder {
         return flag == 1;
     }
 
-    private static LogSettings settings(Bytes bytes) throws MalformedException {
-        try {
-            return new LogSettings(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
-        } catch (IllegalArgumentException e) {
-            throw new MalformedException("command: " + e.getMessage());
-        }
+    private static LogSettings settings(Bytes bytes) {
+        return new LogSettings(bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
     }
 
     private static List<CursorMove> moves(Bytes bytes) throws MalformedException {

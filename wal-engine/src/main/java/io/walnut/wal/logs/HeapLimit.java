@@ -112,6 +112,9 @@ public record HeapLimit(long bytes) {
                         Command.Retain _,
                         Command.ForgetProducers _,
                         Command.Rewind _,
+                        Command.Archive _,
+                        Command.SweepPacks _,
+                        Command.AdoptPacks _,
                         Command.Upgrade _ -> null;
             };
         }

@@ -7,6 +7,7 @@ public record HeapUsage(
         Amount logs, Amount cursors, Amount producers, Amount compactedRanges, Amount batches, Amount transactions) {
     /** What grows in the heap. */
     public enum Kind {
+        /** The bytes include their archived extents and the table of packs. */
         LOGS,
         CURSORS,
         PRODUCERS,

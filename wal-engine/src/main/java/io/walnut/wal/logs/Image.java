@@ -1,6 +1,9 @@
 package io.walnut.wal.logs;
 
 import io.walnut.wal.logs.TransactionInfo.Status;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.BufferedOutputStream;
@@ -23,17 +26,20 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
- *  | from version 4: ids v | transactional id ... | crc32c u32 over all before
+ *  | from version 4: ids v | transactional id ... | packs | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
  *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
- *            4 policy, 8 filed, 16 attributes, 32 transactions
+ *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
+ *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ...
+ *  packs     barred term v | barred number v | count v
+ *            | (term v | number v | history u16 + UTF-8 | bytes i32 | crc32c u32 | live bytes v | since + 1 v) ...
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
  *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
  *            In version 4, the slot has the flags of the record times, and the highest one may follow, as in a {@link Chunk}
@@ -72,6 +78,7 @@ final class Image {
     static final int FILED = 8;
     static final int ATTRIBUTES = 16;
     static final int TRANSACTIONS = 32;
+    static final int ARCHIVE = 64;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -110,7 +117,12 @@ final class Image {
     }
 
     /** Writes the entries one by one, without collecting their batches in memory. Returns about their length. */
-    static long write(OutputStream target, Header header, Entries entries, List<TransactionInfo> transactions)
+    static long write(
+            OutputStream target,
+            Header header,
+            Entries entries,
+            List<TransactionInfo> transactions,
+            PackTable.Saved packs)
             throws IOException {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
@@ -148,6 +160,7 @@ final class Image {
         long entryBytes = out.size();
         if (version > 3) {
             writeTransactions(out, transactions);
+            writePacks(out, packs);
         }
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());
@@ -187,6 +200,7 @@ final class Image {
         boolean attributes =
                 log.policy().minCompactionLagMs() != 0 || !log.attributes().isEmpty();
         List<OpenTransaction> transactions = log.openTransactions();
+        boolean archive = log.policy().archives() || !log.archived().isEmpty();
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -198,6 +212,7 @@ final class Image {
                 | (policy ? POLICY : 0)
                 | (filed != null ? FILED : 0)
                 | (attributes ? ATTRIBUTES : 0)
+                | (archive ? ARCHIVE : 0)
                 | (transactions.isEmpty() ? 0 : TRANSACTIONS));
         putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};
@@ -237,6 +252,30 @@ final class Image {
                 putProducer(out, open.producer());
                 putRanges(out, open.offsets());
             }
+        }
+        if (archive) {
+            putVarint(out, log.policy().keepLocalMs());
+            putVarint(out, log.policy().keepLocalBytes());
+            putVarint(out, log.archived().list().size());
+            for (Extent extent : log.archived().list()) {
+                out.write(extent.encode());
+            }
+        }
+    }
+
+    private static void writePacks(DataOutputStream out, PackTable.Saved table) throws IOException {
+        putVarint(out, table.barred().term());
+        putVarint(out, table.barred().number());
+        putVarint(out, table.packs().size());
+        for (PackUsage usage : table.packs()) {
+            Pack pack = usage.pack();
+            putVarint(out, pack.id().term());
+            putVarint(out, pack.id().number());
+            putText(out, pack.history());
+            out.writeInt(pack.bytes());
+            out.writeInt(pack.crc32c());
+            putVarint(out, usage.liveBytes());
+            putVarint(out, usage.sinceMs() + 1);
         }
     }
 

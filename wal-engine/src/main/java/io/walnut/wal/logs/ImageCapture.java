@@ -27,6 +27,7 @@ public final class ImageCapture implements AutoCloseable {
     private final int logs;
     private final long neededLsn;
     private final List<TransactionInfo> transactions;
+    private final PackTable.Saved packs;
 
     // Guarded by this.
     private final NavigableMap<Long, LogState> preserved = new TreeMap<>();
@@ -43,7 +44,8 @@ public final class ImageCapture implements AutoCloseable {
             IndexFiles files,
             ImageLayers.Plan plan,
             long neededLsn,
-            List<TransactionInfo> transactions) {
+            List<TransactionInfo> transactions,
+            PackTable.Saved packs) {
         this.byId = byId;
         this.header = header;
         this.files = files;
@@ -51,6 +53,7 @@ public final class ImageCapture implements AutoCloseable {
         this.logs = byId.size();
         this.neededLsn = neededLsn;
         this.transactions = transactions;
+        this.packs = packs;
     }
 
     /** Returns an LSN below which the captured state needs no record, or {@link LogIndex#NEEDS_NONE}. */
@@ -79,7 +82,7 @@ public final class ImageCapture implements AutoCloseable {
         Image.Header whole = header.withLayers(layers());
         Image.Entries entries = plan.added() == null ? entries(new LogIds()) : Image.Entries.NONE;
         try {
-            byId.layers.imageWritten(Image.write(target, whole, entries, transactions));
+            byId.layers.imageWritten(Image.write(target, whole, entries, transactions, packs));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }

@@ -9,6 +9,11 @@ import static io.walnut.wal.logs.Image.SEALED;
 import static io.walnut.wal.logs.Image.VERSION;
 
 import io.walnut.wal.logs.Image.Header;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.EOFException;
@@ -35,7 +40,8 @@ final class ImageReader {
     }
 
     /** Reads an image and passes on its logs and transactional ids one by one. They are valid only if this method returns normally. */
-    static Header read(InputStream source, Consumer<TransactionInfo> transactions, Taker logs)
+    static Header read(
+            InputStream source, Consumer<TransactionInfo> transactions, Consumer<PackTable.Saved> packs, Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
         try {
@@ -54,6 +60,9 @@ final class ImageReader {
             });
             for (long left = version > 3 ? in.varint() : 0; left != 0; left--) {
                 transactions.accept(readTransaction(in));
+            }
+            if (version > 3) {
+                packs.accept(readPacks(in));
             }
             int computed = in.checksum();
             int stored = in.i32();
@@ -206,7 +215,9 @@ final class ImageReader {
                                 : SEALED
                                         | EXTRAS
                                         | (version > 2 ? POLICY : 0)
-                                        | (version > 3 ? Image.FILED | Image.ATTRIBUTES | Image.TRANSACTIONS : 0))) {
+                                        | (version > 3
+                                                ? Image.FILED | Image.ATTRIBUTES | Image.TRANSACTIONS | Image.ARCHIVE
+                                                : 0))) {
             throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
@@ -243,11 +254,52 @@ final class ImageReader {
             }
             log.join(open);
         }
+        if ((flags & Image.ARCHIVE) != 0) {
+            readArchived(in, log);
+        }
         if (!log.hasAllBut(log.compaction().removed())) {
             throw new MalformedException(
                     "image: log " + id + ": its batches do not have the records from " + start + " to " + end);
         }
         return log;
+    }
+
+    private static void readArchived(ImageInput in, LogState log) throws IOException, MalformedException {
+        log.restorePolicy(
+                log.policy()
+                        .with(Map.of(
+                                LogPolicy.Setting.KEEP_LOCAL_MS,
+                                in.varint(),
+                                LogPolicy.Setting.KEEP_LOCAL_BYTES,
+                                in.varint())),
+                log.compaction());
+        try {
+            List<Extent> extents = new ArrayList<>();
+            for (long left = in.varint(); left != 0; left--) {
+                extents.add(Extent.decode(in.array(Extent.BYTES)));
+            }
+            log.restoreArchived(Extents.of(log.startOffset(), extents));
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("image: log " + log.id + ": " + e.getMessage());
+        }
+    }
+
+    private static PackTable.Saved readPacks(ImageInput in) throws IOException, MalformedException {
+        try {
+            var barred = new PackId(in.varint(), in.varint());
+            List<PackUsage> packs = new ArrayList<>();
+            for (long left = in.varint(); left != 0; left--) {
+                var pack = new Pack(
+                        new PackId(in.varint(), in.varint()),
+                        new String(in.text(), StandardCharsets.UTF_8),
+                        in.i32(),
+                        in.i32());
+                packs.add(new PackUsage(pack, in.varint(), in.varint() - 1));
+            }
+            return new PackTable.Saved(barred, packs);
+        } catch (IllegalArgumentException e) {
+            throw new MalformedException("image: " + e.getMessage());
+        }
     }
 
     private static TransactionInfo readTransaction(ImageInput in) throws IOException, MalformedException {
@@ -486,11 +538,15 @@ final class ImageReader {
 
         /** Reads a text, which is preceded by its length as a u16. */
         byte[] text() throws IOException {
-            byte[] text = new byte[u16()];
-            for (int i = 0; i < text.length; i++) {
-                text[i] = (byte) u8();
+            return array(u16());
+        }
+
+        byte[] array(int length) throws IOException {
+            byte[] bytes = new byte[length];
+            for (int i = 0; i < length; i++) {
+                bytes[i] = (byte) u8();
             }
-            return text;
+            return bytes;
         }
 
         /** Returns the checksum of everything read so far. */

@@ -2,6 +2,7 @@ package io.walnut.wal.logs;
 
 import io.walnut.wal.logs.FiledBatches.Counted;
 import io.walnut.wal.logs.FiledBatches.Removal;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.UncheckedIOException;
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * The live batches of a log at one moment, whether they are in the heap or in files. Its methods hold no lock, so reading a file
  * never delays a command. For one thread.
  *
+ * @param archived the earlier batches, which no visitor gets
  * @param index a copy that nothing else uses
  * @param files must have all batches that {@code index} counts as filed, and be pinned
  */
@@ -25,13 +27,14 @@ record LogBatches(
         long stableOffset,
         LogSettings settings,
         Compaction compaction,
+        Extents archived,
         BatchIndex index,
         IndexFiles files) {
     /** A step on a removal reads at most this many batches. */
     private static final int STEP_BATCHES = 1 << 16;
 
     private LiveOffsets live() {
-        return new LiveOffsets(info.startOffset(), compaction.removed());
+        return new LiveOffsets(index.localOffset(), compaction.removed());
     }
 
     /** Passes on the batches from the first one that reaches a key, until the visitor returns false. */
@@ -60,7 +63,7 @@ record LogBatches(
 
     /** Guesses the LSN of the offset as if the log had been written at a steady rate. */
     private @Nullable Chunk seek(FiledBatchCursor cursor, long offset) {
-        double share = (double) (offset - info.startOffset()) / Math.max(1, info.endOffset() - info.startOffset());
+        double share = (double) (offset - index.localOffset()) / Math.max(1, info.endOffset() - index.localOffset());
         return cursor.seekNear(offset, index.firstLsn() + (long) (share * (index.lastLsn() - index.firstLsn())));
     }
 
@@ -73,7 +76,7 @@ record LogBatches(
         IndexFiles few = files.within(fromLsn, toLsn - 1);
         // A search by offset does not read the blocks below the start of the log.
         boolean whole = few.list.size() == 1 && few.list.getFirst().fromLsn >= fromLsn;
-        new LogBatches(info, stableOffset, settings, compaction, index, few)
+        new LogBatches(info, stableOffset, settings, compaction, archived, index, few)
                 .visit(
                         whole ? SearchKey.OFFSET : SearchKey.LSN,
                         whole ? 0 : fromLsn,
@@ -105,14 +108,14 @@ record LogBatches(
             return OptionalLong.of(missing[0]);
         }
         long before = compaction.removed().skipBack(first) - 1;
-        return before < info.startOffset() || from(before, 1).stream().anyMatch(batch -> batch.baseOffset() <= before)
+        return before < index.localOffset() || from(before, 1).stream().anyMatch(batch -> batch.baseOffset() <= before)
                 ? OptionalLong.empty()
                 : OptionalLong.of(before);
     }
 
     /** Returns up to {@code limit} batches from the one that contains {@code offset}, or from the first one after it. */
     List<BatchLocation> from(long offset, int limit) {
-        if (Math.max(offset, info.startOffset()) >= info.endOffset() || limit < 1) {
+        if (Math.max(offset, index.localOffset()) >= info.endOffset() || limit < 1) {
             return List.of();
         }
         var found = new ArrayList<BatchLocation>(Math.min(limit, 10));
@@ -125,8 +128,15 @@ record LogBatches(
         return found;
     }
 
-    /** Returns the offset of the first batch appended at or after a time, or the end of the log if there is none. */
+    /** See {@link LogIndex#offsetAt}. */
     long offsetAt(long timestampMs) {
+        return archived.atTime(timestampMs)
+                .map(extent -> Math.max(info.startOffset(), extent.fromOffset()))
+                .orElseGet(() -> localOffsetAt(timestampMs));
+    }
+
+    /** Returns the offset of the first local batch appended at or after a time, or the end of the log if there is none. */
+    long localOffsetAt(long timestampMs) {
         return timestampMs > index.lastTimestampMs()
                 ? info.endOffset()
                 : firstOffset(SearchKey.TIME, timestampMs, _ -> true);
@@ -134,12 +144,9 @@ record LogBatches(
 
     /** Returns the offset from which at most {@code maxBytes} lie below the stable offset. Keeps the newest batch of that part. */
     private long offsetKeeping(long maxBytes, boolean skipsGaps) {
-        long[] left = {bytes()};
-        if (stableOffset < info.endOffset()) {
-            visit(SearchKey.OFFSET, stableOffset, batch -> {
-                left[0] -= batch.bytes;
-                return true;
-            });
+        long[] left = {stableLocalBytes()};
+        if (left[0] < maxBytes && !archived.isEmpty()) {
+            return archived.offsetKeeping(maxBytes - left[0]);
         }
         long newestEnd = skipsGaps ? compaction.removed().skipBack(stableOffset) : stableOffset;
         return firstOffset(SearchKey.OFFSET, 0, batch -> {
@@ -154,7 +161,7 @@ record LogBatches(
         visit(key, value, batch -> {
             boolean match = matches.test(batch);
             if (match) {
-                found[0] = Math.max(info.startOffset(), batch.baseOffset());
+                found[0] = Math.max(index.localOffset(), batch.baseOffset());
             }
             return !match;
         });
@@ -168,8 +175,24 @@ record LogBatches(
                 settings.maxBytes() > 0 ? offsetKeeping(settings.maxBytes(), skipsGaps) : 0);
     }
 
-    /** Returns the total length of the batches. */
+    /** Returns the total length of the batches, including the archived ones. */
     long bytes() {
+        return archived.bytes() + localBytes();
+    }
+
+    /** Returns the total length of the local batches below the stable offset. */
+    long stableLocalBytes() {
+        long[] left = {localBytes()};
+        if (stableOffset < info.endOffset()) {
+            visit(SearchKey.OFFSET, stableOffset, batch -> {
+                left[0] -= batch.bytes;
+                return true;
+            });
+        }
+        return left[0];
+    }
+
+    long localBytes() {
         finishRemovals();
         FiledBatches filed = index.filed;
         return index.bytesInHeap() + (filed == null ? 0 : filed.bytes());

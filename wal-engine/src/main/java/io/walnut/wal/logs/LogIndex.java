@@ -20,6 +20,7 @@ import io.walnut.wal.logs.Command.Trim;
 import io.walnut.wal.logs.Command.Upgrade;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import java.io.IOException;
 import java.io.InputStream;
@@ -65,6 +66,7 @@ public final class LogIndex {
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
+    private final ArchiveIndex archive = new ArchiveIndex(this);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
     /** The logs with pending removals, each once. Includes deleted ones. */
@@ -149,6 +151,7 @@ public final class LogIndex {
         if (log.hasExtras()) { // otherwise it has no settings
             retention.changed(log.id);
             compactions.changed(log.id);
+            archive.due.changed(log.id);
         }
     }
 
@@ -194,6 +197,15 @@ public final class LogIndex {
                 case Command.EndTransaction end -> transactions.end(end, advanceTime(end.timestampMs()));
                 case Command.ExpireTransactions expire ->
                     transactions.expire(expire, advanceTime(expire.timestampMs()));
+                case Command.Archive added -> archive.apply(added);
+                case Command.SweepPacks sweep -> {
+                    archive.table.sweep(sweep);
+                    yield new Result.Appends(List.of());
+                }
+                case Command.AdoptPacks(String history) -> {
+                    archive.table.adopt(history);
+                    yield new Result.Appends(List.of());
+                }
                 case Expire expire -> expire(expire);
                 case Retain retain -> retain(retain);
                 case Compact compact -> compact(compact.logId(), compact);
@@ -258,12 +270,29 @@ public final class LogIndex {
 
     private Result configure(Configure configure) {
         if (configure.create()) {
-            return create(configure.timestampMs(), configure.name(), log -> log.configure(configure.changes()));
+            return conflict(null, configure.changes())
+                    .orElseGet(() -> create(
+                            configure.timestampMs(), configure.name(), log -> log.configure(configure.changes())));
         }
-        return withLog(configure.name(), configure.logId(), log -> {
-            log.configure(configure.changes());
-            return done(log);
-        });
+        return withLog(
+                configure.name(),
+                configure.logId(),
+                log -> conflict(log, configure.changes()).orElseGet(() -> {
+                    log.configure(configure.changes());
+                    return done(log);
+                }));
+    }
+
+    /** Refuses to compact a log that is archived, because each compaction would download all of it. A new log is null. */
+    static Optional<Result> conflict(@Nullable LogState log, Map<LogPolicy.Setting, Long> changes) {
+        LogPolicy policy = (log == null ? LogPolicy.NONE : log.policy()).with(changes);
+        return policy.compactByKey()
+                        && (policy.archives() || (log != null && !log.archived().isEmpty()))
+                ? Optional.of(
+                        rejected(
+                                Reason.SETTINGS_CONFLICT,
+                                "a log cannot be compacted by key while it has keep-local or archived records; choose one of the two"))
+                : Optional.empty();
     }
 
     /** Once batches may be in files, only {@link Retain} can enforce the limits on age and bytes. */
@@ -305,7 +334,7 @@ public final class LogIndex {
     }
 
     private void expire(LogState log, long nowMs, long withinLimits) {
-        afterRemoval(log, log.trim(log.dueOffset(withinLimits, retentionSkipsGaps()), this::dropped));
+        removeBefore(log, log.dueOffset(withinLimits, retentionSkipsGaps()));
         if (log.dueToBeSealed(nowMs, rewinds)) {
             log.seal();
         }
@@ -327,7 +356,7 @@ public final class LogIndex {
         if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
             return beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
         }
-        afterRemoval(log, log.trim(beforeOffset, this::dropped));
+        removeBefore(log, beforeOffset);
         return done(log);
     }
 
@@ -335,7 +364,7 @@ public final class LogIndex {
         Result deleted = done(log);
         byName.remove(log);
         byId.remove(log);
-        afterRemoval(log, log.trim(log.info().endOffset(), this::dropped));
+        removeBefore(log, log.info().endOffset());
         return deleted;
     }
 
@@ -343,12 +372,18 @@ public final class LogIndex {
         afterRemoval(log, log.abort(producerId, this::dropped));
     }
 
-    private void dropped(Chunk batch) {
+    private void removeBefore(LogState log, long offset) {
+        Extents before = log.archived();
+        afterRemoval(log, log.trim(offset, this::dropped));
+        archive.trimmed(before, log.startOffset());
+    }
+
+    void dropped(Chunk batch) {
         batchesInHeap.decrementAndGet();
         removed(batch);
     }
 
-    private void afterRemoval(LogState log, boolean becamePending) {
+    void afterRemoval(LogState log, boolean becamePending) {
         needed.update(log);
         if (becamePending) {
             withRemovals.add(log);
@@ -402,6 +437,7 @@ public final class LogIndex {
             byId.changeAll(log -> log.rewind(step));
             retention.allChanged();
             compactions.allChanged();
+            archive.due.allChanged();
         }
         return new Result.Appends(List.of());
     }
@@ -529,7 +565,16 @@ public final class LogIndex {
 
     /** Returns what the index holds in the heap. Takes constant time. */
     public HeapUsage heapUsage() {
-        return byId.heap.usage(batchesInHeap(), transactions.heapUsage());
+        return byId.heap.usage(batchesInHeap(), transactions.heapUsage()).plusLogBytes(archive.table.heapBytes());
+    }
+
+    /** Returns what the index knows about archived records. */
+    public ArchiveIndex archive() {
+        return archive;
+    }
+
+    Rewinds rewinds() {
+        return rewinds;
     }
 
     @Nullable
@@ -548,8 +593,8 @@ public final class LogIndex {
 
     /**
      * Returns the locations of up to {@code limit} batches, starting with the one that contains {@code offset}. Returns an
-     * empty list if the log does not exist or ends there. If the offset was trimmed, the result begins at the start of the
-     * log.
+     * empty list if the log does not exist or ends there. If the offset was trimmed or archived, the result begins at the
+     * first local batch.
      */
     public List<BatchLocation> locate(long logId, long offset, int limit) {
         return span(logId, offset, limit).map(Span::batches).orElse(List.of());
@@ -557,7 +602,7 @@ public final class LogIndex {
 
     /**
      * Returns the offset of the first record appended at or after a time, or the end of the log if there is none. Empty if
-     * the log does not exist.
+     * the log does not exist. If that record is archived, returns the first live offset of its extent.
      */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
         return read(logId, log -> log.offsetAt(rewinds.stored(timestampMs)));
@@ -773,7 +818,7 @@ public final class LogIndex {
     }
 
     /** Returns the stored time below which batches are too old, or 0 if their age has no limit. */
-    private static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
+    static long cutoffMs(LogSettings settings, long nowMs, Rewinds rewinds) {
         return settings.maxAgeMs() > 0 ? rewinds.stored(nowMs - settings.maxAgeMs()) : 0;
     }
 
@@ -863,7 +908,8 @@ public final class LogIndex {
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
         ImageLayers.Plan plan = version >= FILES_VERSION ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
-        var capture = new ImageCapture(byId, header, pinned, plan, neededLsn(), transactions.all());
+        var capture =
+                new ImageCapture(byId, header, pinned, plan, neededLsn(), transactions.all(), archive.table.save());
         byId.captures.add(capture);
         return capture;
     }
@@ -885,10 +931,11 @@ public final class LogIndex {
     public static LogIndex load(InputStream source) throws IOException, MalformedException {
         LogIndex index = new LogIndex();
         var inImage = new LogIds();
-        Image.Header header = ImageReader.read(source, index.transactions::put, (id, log) -> {
-            inImage.add(id);
-            index.restore(log);
-        });
+        Image.Header header =
+                ImageReader.read(source, index.transactions::put, index.archive.table::restore, (id, log) -> {
+                    inImage.add(id);
+                    index.restore(log);
+                });
         if (!header.layers().isEmpty()) {
             index.byId.layers.restore(header.layers(), inImage);
             index.lacksLayers = true;

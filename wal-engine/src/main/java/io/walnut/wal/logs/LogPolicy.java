@@ -9,6 +9,8 @@ import java.util.Map;
  * @param keepDeletesMs how long a compaction keeps deletes after the lag has passed; 0 for the default
  * @param codec number of the codec for new batches; 0 for no compression
  * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
+ * @param keepLocalMs age above which batches are archived
+ * @param keepLocalBytes total length of the local batches above which the oldest ones are archived
  */
 public record LogPolicy(
         boolean compactByKey,
@@ -17,10 +19,12 @@ public record LogPolicy(
         long maxRecordBytes,
         long maxBytesPerSecond,
         long maxAppendsPerSecond,
-        long minCompactionLagMs) {
+        long minCompactionLagMs,
+        long keepLocalMs,
+        long keepLocalBytes) {
     public static final LogPolicy NONE = new LogPolicy(false, 0, 0, 0, 0, 0);
 
-    /** Creates a policy without a compaction lag. */
+    /** Creates a policy without a compaction lag, for a log that is not archived. */
     public LogPolicy(
             boolean compactByKey,
             long keepDeletesMs,
@@ -28,7 +32,12 @@ public record LogPolicy(
             long maxRecordBytes,
             long maxBytesPerSecond,
             long maxAppendsPerSecond) {
-        this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0);
+        this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0, 0, 0);
+    }
+
+    /** Returns whether old batches move to the object store. */
+    public boolean archives() {
+        return keepLocalMs > 0 || keepLocalBytes > 0;
     }
 
     /** The parts of {@link LogSettings} and of a policy. Their numbers are part of the encoding of commands. */
@@ -43,13 +52,19 @@ public record LogPolicy(
         MAX_RECORD_BYTES(8),
         MAX_BYTES_PER_SECOND(9),
         MAX_APPENDS_PER_SECOND(10),
-        /** Needs version 3 of the state. */
-        MIN_COMPACTION_LAG_MS(11);
+        MIN_COMPACTION_LAG_MS(11),
+        KEEP_LOCAL_MS(12),
+        KEEP_LOCAL_BYTES(13);
 
         final int number;
 
         Setting(int number) {
             this.number = number;
+        }
+
+        /** Returns the version of the state that this setting needs. */
+        public int stateVersion() {
+            return number >= MIN_COMPACTION_LAG_MS.number ? 3 : 2;
         }
 
         static Setting of(int number) throws MalformedException {
@@ -70,6 +85,8 @@ public record LogPolicy(
                 changes.getOrDefault(Setting.MAX_RECORD_BYTES, maxRecordBytes),
                 changes.getOrDefault(Setting.MAX_BYTES_PER_SECOND, maxBytesPerSecond),
                 changes.getOrDefault(Setting.MAX_APPENDS_PER_SECOND, maxAppendsPerSecond),
-                changes.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, minCompactionLagMs));
+                changes.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, minCompactionLagMs),
+                changes.getOrDefault(Setting.KEEP_LOCAL_MS, keepLocalMs),
+                changes.getOrDefault(Setting.KEEP_LOCAL_BYTES, keepLocalBytes));
     }
 }

@@ -7,6 +7,8 @@ import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.charset.StandardCharsets;
@@ -50,6 +52,7 @@ final class LogState extends BatchIndex {
         LogSettings settings = LogSettings.KEEP_ALL;
         LogPolicy policy = LogPolicy.NONE;
         Compaction compaction = Compaction.NONE;
+        Extents archived = Extents.NONE;
         long writerEpoch;
         String attributes = "";
 
@@ -78,6 +81,7 @@ final class LogState extends BatchIndex {
             own.policy = source.policy;
             own.attributes = source.attributes;
             own.compaction = source.compaction;
+            own.archived = source.archived;
             own.writerEpoch = source.writerEpoch;
             extras = own;
             other.openTransactions().forEach(this::join);
@@ -91,6 +95,10 @@ final class LogState extends BatchIndex {
 
     String name() {
         return new String(nameBytes, StandardCharsets.US_ASCII);
+    }
+
+    synchronized long startOffset() {
+        return archived().isEmpty() ? localOffset() : archived().startOffset();
     }
 
     synchronized LogInfo info() {
@@ -384,7 +392,7 @@ final class LogState extends BatchIndex {
         Compaction last = compaction();
         extras().compaction =
                 new Compaction(last.removed().union(gaps), last.cleanOffset(), last.timestampMs(), last.expiresMs());
-        return remove(before, startOffset(), aborted, dropped);
+        return remove(before, localOffset(), aborted, dropped);
     }
 
     synchronized void seal() {
@@ -404,12 +412,53 @@ final class LogState extends BatchIndex {
         LiveOffsets before = liveOffsets();
         if (extras != null) {
             extras.compaction = extras.compaction.within(offset, endOffset());
+            extras.archived = extras.archived.trim(offset);
         }
-        return remove(
-                before,
-                offset,
-                new OffsetRanges.Builder().add(startOffset(), offset).build(),
-                dropped);
+        return releaseBefore(offset, before, dropped);
+    }
+
+    private boolean releaseBefore(long offset, LiveOffsets before, Consumer<Chunk> dropped) {
+        return offset > localOffset()
+                && remove(
+                        before,
+                        offset,
+                        new OffsetRanges.Builder().add(localOffset(), offset).build(),
+                        dropped);
+    }
+
+    synchronized Extents archived() {
+        return extras == null ? Extents.NONE : extras.archived;
+    }
+
+    /** Returns whether an extent continues the archived part or replaces whole extents of it, and so leaves no hole. */
+    synchronized boolean accepts(Extent extent) {
+        return extent.fromOffset() <= localOffset()
+                && extent.toOffset() > startOffset()
+                && extent.toOffset() <= (policy().archives() ? stableOffset() : localOffset())
+                && !archived().isSplitBy(extent.fromOffset())
+                && !archived().isSplitBy(extent.toOffset());
+    }
+
+    /** Adds an extent that the log {@link #accepts}, and releases its local batches as {@link #trim} does. */
+    synchronized boolean archive(Extent extent, Consumer<Chunk> dropped) {
+        extras().archived = archived().with(extent, startOffset());
+        return releaseBefore(extent.toOffset(), liveOffsets(), dropped);
+    }
+
+    /** Returns the time before which certainly no batch is due to be archived. Reads no file. */
+    synchronized long archiveDueMs(Rewinds rewinds) {
+        LogPolicy policy = policy();
+        if (policy.keepLocalBytes() > 0 && mostLocalBytes() > policy.keepLocalBytes()) {
+            return Long.MIN_VALUE;
+        }
+        return policy.keepLocalMs() > 0 && firstTimestampMs() != Long.MAX_VALUE
+                ? Compaction.after(rewinds.visible(firstTimestampMs()) + 1, policy.keepLocalMs())
+                : DueLogs.NEVER;
+    }
+
+    /** Includes the batches of pending removals. */
+    private long mostLocalBytes() {
+        return bytesInHeap() + (filed == null ? 0 : filed.bytes());
     }
 
     private boolean remove(LiveOffsets before, long start, OffsetRanges offsets, Consumer<Chunk> dropped) {
@@ -419,7 +468,7 @@ final class LogState extends BatchIndex {
     }
 
     private LiveOffsets liveOffsets() {
-        return new LiveOffsets(startOffset(), compaction().removed());
+        return new LiveOffsets(localOffset(), compaction().removed());
     }
 
     private boolean hasPendingRemovals() {
@@ -530,7 +579,7 @@ final class LogState extends BatchIndex {
         LiveOffsets before = liveOffsets();
         Compaction within = next.within(startOffset(), stableOffset());
         extras().compaction = compaction().then(within);
-        return remove(before, startOffset(), within.removed(), dropped);
+        return remove(before, localOffset(), within.removed(), dropped);
     }
 
     /** See {@link Compaction#dueMs}. */
@@ -542,13 +591,15 @@ final class LogState extends BatchIndex {
     synchronized long retentionDueMs(Rewinds rewinds) {
         LogSettings settings = settings();
         if ((settings.maxRecords() > 0 && endOffset() - startOffset() > settings.maxRecords())
-                || (settings.maxBytes() > 0
-                        && bytesInHeap() + (filed == null ? 0 : filed.bytes()) > settings.maxBytes())) {
+                || (settings.maxBytes() > 0 && mostLocalBytes() + archived().storedBytes() > settings.maxBytes())) {
             return Long.MIN_VALUE;
         }
-        boolean ages = settings.maxAgeMs() > 0 && firstTimestampMs() != Long.MAX_VALUE;
+        long firstMs = archived().isEmpty()
+                ? firstTimestampMs()
+                : archived().list().getFirst().batches().firstMs();
+        boolean ages = settings.maxAgeMs() > 0 && firstMs != Long.MAX_VALUE;
         return Math.min(
-                ages ? Compaction.after(rewinds.visible(firstTimestampMs()) + 1, settings.maxAgeMs()) : DueLogs.NEVER,
+                ages ? Compaction.after(rewinds.visible(firstMs) + 1, settings.maxAgeMs()) : DueLogs.NEVER,
                 sealDueMs(rewinds));
     }
 
@@ -560,7 +611,8 @@ final class LogState extends BatchIndex {
     }
 
     synchronized LogBatches batches(IndexFiles files) {
-        return new LogBatches(info(), stableOffset(), settings(), compaction(), new BatchIndex(this), files);
+        return new LogBatches(
+                info(), stableOffset(), settings(), compaction(), archived(), new BatchIndex(this), files);
     }
 
     /** Returns a copy of the batches, or null if none is in the heap. */
@@ -662,6 +714,11 @@ final class LogState extends BatchIndex {
         cursors.forEach((name, cursor) -> extras().cursors.put(name, cursor));
         this.producers = producers;
         pack();
+    }
+
+    synchronized void restoreArchived(Extents archived) {
+        extras().archived = archived;
+        restore(Math.max(localOffset(), archived.endOffset()), endOffset(), lastTimestampMs());
     }
 
     synchronized void restorePolicy(LogPolicy policy, Compaction compaction) {

@@ -1,5 +1,7 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.Extent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,6 +21,7 @@ final class RecordTimeSearch {
     private final LogBatches log;
     private final Rewinds rewinds;
     private final LiveOffsets live;
+    private final long fromOffset;
     private final long toOffset;
 
     /** Batches and subtrees whose times are all below this one are skipped. */
@@ -38,12 +41,19 @@ final class RecordTimeSearch {
         this.log = log;
         this.rewinds = rewinds;
         this.live = new LiveOffsets(
-                Math.max(fromOffset, log.info().startOffset()), log.compaction().removed());
+                Math.max(fromOffset, log.index().localOffset()),
+                log.compaction().removed());
+        this.fromOffset = Math.max(fromOffset, log.info().startOffset());
         this.toOffset = toOffset;
     }
 
     /** See {@link LogIndex#skipToRecordTime}. */
     long first(long timeMs) {
+        for (Extent extent : log.archived().overlapping(fromOffset, toOffset)) {
+            if (highestMs(extent.batches(), rewinds) >= timeMs) {
+                return Math.min(toOffset, Math.max(fromOffset, extent.fromOffset()));
+            }
+        }
         wantedMs = timeMs;
         Predicate<Chunk> visitor = ifWanted(batch -> {
             found = batch.batch();
@@ -72,7 +82,14 @@ final class RecordTimeSearch {
         // The newest batches first, because they usually have the answer.
         log.index().visitHeap(SearchKey.OFFSET, live.start(), visitor);
         files().reversed().forEach(file -> visit(file, visitor));
-        return wantedMs == Long.MIN_VALUE ? wantedMs : wantedMs - 1;
+        return log.archived().overlapping(fromOffset, toOffset).stream()
+                .mapToLong(extent -> highestMs(extent.batches(), rewinds))
+                .filter(timeMs -> timeMs != Long.MAX_VALUE)
+                .reduce(wantedMs == Long.MIN_VALUE ? wantedMs : wantedMs - 1, Math::max);
+    }
+
+    static long highestMs(BatchSummary batches, Rewinds rewinds) {
+        return Math.max(batches.highestRecordMs(), rewinds.visible(batches.usedAppendMs()));
     }
 
     private Predicate<Chunk> ifWanted(Predicate<Chunk> visitor) {

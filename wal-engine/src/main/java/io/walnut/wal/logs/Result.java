@@ -76,7 +76,9 @@ public sealed interface Result {
         /** The transaction is not open, has ended with the other outcome, or does not include the log. */
         TRANSACTION_STATE(17),
         /** There are too many transactional ids, or the transaction is too large. */
-        TRANSACTION_LIMIT(18);
+        TRANSACTION_LIMIT(18),
+        /** The log would be both compacted by key and archived. */
+        SETTINGS_CONFLICT(19);
 
         private final int code;
 

@@ -21,6 +21,10 @@ final class SeriesCommands {
         if (plain != null) {
             return LogIndex.exists(plain);
         }
+        Optional<Result> conflict = LogIndex.conflict(null, create.settings());
+        if (conflict.isPresent()) {
+            return conflict.get();
+        }
         var series = new LogSeries(create.name(), Command.ANY_LOG, create.count());
         return add(series, 0, create.timestampMs(), (log, number) -> {
             log.configure(create.settings());
@@ -62,6 +66,12 @@ final class SeriesCommands {
 
     Result configure(Command.ConfigureSeries configure) {
         return withLogs(configure.series(), logs -> {
+            for (LogState log : logs) {
+                Optional<Result> conflict = LogIndex.conflict(log, configure.changes());
+                if (conflict.isPresent()) {
+                    return conflict.get();
+                }
+            }
             logs.forEach(log -> forChange(log).configure(configure.changes()));
             String attributes = configure.attributes();
             if (attributes != null) {

@@ -1,5 +1,9 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -29,7 +33,7 @@ class CommandTest {
     private static final String ITEM_HEX =
             "0100000000000000 0700000000000000 02000000 0000000000000000 01000000 03000000 01000000 09";
 
-    /** The commands for series, transactions and record times, by their bytes. */
+    /** The commands for series, transactions, record times and packs, by their bytes. */
     static final Map<String, Command> KINDS_FROM_22 = new TreeMap<>(Map.of(
             "0116 0500000000000000 010074 02000000 01 0b0900000000000000 010078",
             new Command.CreateSeries(5, "t", 2, Map.of(Setting.MIN_COMPACTION_LAG_MS, 9L), "x"),
@@ -54,6 +58,17 @@ class CommandTest {
             new Command.EndTransaction(5, "t", PRODUCER, true),
             "011f 0500000000000000 0900000000000000 01000000 0700000000000000",
             new Command.ExpireTransactions(5, 9, List.of(7L))));
+
+static {
+var pack = new PackId(5, 6);
+KINDS_FROM_22.put("0120 0500000000000000 0600000000000000 010068 09000000 07000000 01000000"
++ " 0000000000000001 0000000000000005 0000000000000006 00000000 00000009 00000002 00000003"
++ " 0000000000000001 0000000000000002 0000000000000003 0000000000000004 0000000000000005"
++ " 0000000000000006 0000000000000007",
+new Command.Archive(new Pack(pack, "h", 9, 7), List.of(new Extent(1, pack, 0, 9, 2, 3, new BatchSummary(1, 2, 3, 4, 5, 6, 7)))));
+KINDS_FROM_22.put("0121 0100000000000000 0200000000000000 0500000000000000 0600000000000000", new Command.SweepPacks(1, 2, pack));
+KINDS_FROM_22.put("0122 0000000000000000 010068", new Command.AdoptPacks("h"));
+}
 
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),

@@ -189,7 +189,7 @@ final class NaiveLogs {
                 transaction(lsn, timestampMs, items, moves);
             case Command.Lease lease -> lease(lsn, lease);
             case Command.Configure configure
-            when version < 3 && configure.changes().containsKey(LogPolicy.Setting.MIN_COMPACTION_LAG_MS) ->
+            when version < 3 && configure.changes().keySet().stream().anyMatch(setting -> setting.number > 10) ->
                 rejected(Reason.MALFORMED, null, 0);
             case Command.Configure configure -> configure(configure);
             case Command.CreateSeries _,
@@ -199,7 +199,7 @@ final class NaiveLogs {
                     Command.InitTransactions _,
                     Command.JoinTransaction _,
                     Command.EndTransaction _,
-                    Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
+                    Command.Archive _, Command.SweepPacks _, Command.AdoptPacks _, Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
             case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
                 expire(
@@ -260,6 +260,9 @@ final class NaiveLogs {
     }
 
     private Result configure(Command.Configure command) {
+if (command.create() && conflicts(LogPolicy.NONE.with(command.changes()))) { return rejected(Reason.SETTINGS_CONFLICT, null, 0); }
+if (!command.create() && change(command.name(), command.logId(), _ -> {}) instanceof Result.Done(LogInfo log)
+ && conflicts(Objects.requireNonNull(byId(log.id())).policy.with(command.changes()))) { return rejected(Reason.SETTINGS_CONFLICT, null, 0); }
         if (command.create()
                 && create(command.timestampMs(), command.name(), LogSettings.KEEP_ALL)
                         instanceof Result.Rejected refusal) {
@@ -271,7 +274,9 @@ final class NaiveLogs {
         });
     }
 
-    private static Result compact(@Nullable Log log, long keepDeletesMs, OffsetRanges ranges) {
+    private static boolean conflicts(LogPolicy policy) { return policy.compactByKey() && policy.keepLocalMs() + policy.keepLocalBytes() > 0; }
+
+private static Result compact(@Nullable Log log, long keepDeletesMs, OffsetRanges ranges) {
         if (log == null || !log.policy.compactByKey() || log.policy.keepDeletesMs() != keepDeletesMs) {
             return rejected(log == null ? Reason.LOG_NOT_FOUND : Reason.MALFORMED, null, 0);
         }

@@ -265,6 +265,7 @@ class TransactionTableTest {
                                 + "02" + producer + "010000010001000500" // its producers
                                 + "00000178" // compaction lag and attributes
                                 + "01" + producer + "010001" // its open transactions
-                                + "01000174" + producer + "006401050101"); // the transactional ids
+                                + "01000174" + producer + "006401050101" // the transactional ids
+                                + "000000"); // the packs
     }
 }
