@@ -70,6 +70,7 @@
     <progressbar.version>0.10.2</progressbar.version>
     <prometheus.version>1.4.3</prometheus.version>
     <protobuf.version>4.36.2</protobuf.version>
+    <awssdk.version>2.59.7</awssdk.version>
     <ratis.version>3.3.0</ratis.version>
     <slf4j.version>2.0.19</slf4j.version>
     <spring-boot.version>4.2.0</spring-boot.version>
@@ -120,6 +121,50 @@
         <groupId>io.walnut</groupId>
         <artifactId>walnut-wal-engine</artifactId>
         <version>${project.version}</version>
+      </dependency>
+      <!-- Without the SDK's HTTP clients, because AwsHttpClient uses that of the JDK. -->
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>s3</artifactId>
+        <version>${awssdk.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>software.amazon.awssdk</groupId>
+        <artifactId>sts</artifactId>
+        <version>${awssdk.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>apache5-client</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>software.amazon.awssdk</groupId>
+            <artifactId>netty-nio-client</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>com.google.crypto.tink</groupId>
+        <artifactId>tink</artifactId>
+        <version>1.24.0</version>
       </dependency>
       <dependency>
         <groupId>com.nimbusds</groupId>

@@ -104,6 +104,22 @@
       <groupId>com.google.guava</groupId>
       <artifactId>guava</artifactId>
     </dependency>
+    <!-- For S3 and encryption. The distribution has them, and a service that embeds a node can add them. -->
+    <dependency>
+      <groupId>software.amazon.awssdk</groupId>
+      <artifactId>s3</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>software.amazon.awssdk</groupId>
+      <artifactId>sts</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>com.google.crypto.tink</groupId>
+      <artifactId>tink</artifactId>
+      <optional>true</optional>
+    </dependency>
     <dependency>
       <groupId>com.nimbusds</groupId>
       <artifactId>nimbus-jose-jwt</artifactId>
@@ -155,7 +171,6 @@
                   <message>A service that embeds a node must not get the libraries of the command line or of Kafka. Put the code that needs this one into client/cli or raft-node/kafka.</message>
                   <excludes>
                     <exclude>ch.qos.logback</exclude>
-                    <exclude>com.github.davidmoten</exclude>
                     <exclude>com.github.freva</exclude>
                     <exclude>info.picocli</exclude>
                     <exclude>me.tongfei</exclude>

@@ -155,6 +155,30 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <executions>
+          <!-- This module sees raft-node as a service that embeds a node does. -->
+          <execution>
+            <id>optional-dependencies-of-a-node</id>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <bannedDependencies>
+                  <message>A service that embeds a node must not get the AWS SDK or Tink. Keep them optional in raft-node.</message>
+                  <excludes>
+                    <exclude>com.google.crypto.tink</exclude>
+                    <exclude>software.amazon.awssdk</exclude>
+                  </excludes>
+                </bannedDependencies>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <argLine>${surefire.jvm.args} ${surefire.brief.args}</argLine>

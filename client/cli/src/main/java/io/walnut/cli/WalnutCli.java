@@ -11,6 +11,7 @@ import io.walnut.cli.context.ContextCommand;
 import io.walnut.cli.cursor.CursorCommand;
 import io.walnut.cli.explain.ExplainCommand;
 import io.walnut.cli.find.FindCommand;
+import io.walnut.cli.keyfile.KeyFileCommand;
 import io.walnut.cli.local.AotCacheCommand;
 import io.walnut.cli.local.DemoCommand;
 import io.walnut.cli.local.DownCommand;
@@ -148,6 +149,7 @@ public final class WalnutCli {
         commands.put("support-bundle", () -> new BundleCommand(terminal));
         commands.put("wal", WalCommand::new);
         commands.put("certs", CertsCommand::new);
+        commands.put("key-file", () -> new KeyFileCommand(terminal));
         commands.put("up", UpCommand::new);
         commands.put("down", DownCommand::new);
         commands.put("demo", DemoCommand::new);

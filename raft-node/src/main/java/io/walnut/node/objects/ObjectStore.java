@@ -49,6 +49,11 @@ public interface ObjectStore extends AutoCloseable {
     /** Durably deletes an object, if it exists. */
     void delete(String name) throws IOException;
 
+    /** Locks an object at least as long and as strictly as requested. Fails if the store does not support Object Lock. */
+    default void lock(String name, ObjectLock lock) throws IOException {
+        throw new IOException(this + " does not support Object Lock; use an S3 bucket that has it enabled");
+    }
+
     /** Fails if the location itself is missing, as after a typing error or when a volume is not mounted. */
     default void requireExists() throws IOException {}
 

@@ -1,6 +1,8 @@
 package io.walnut.cli.backup;
 
 import com.google.common.hash.Hashing;
+import io.walnut.node.objects.CorruptObjectException;
+import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.snapshot.Parallel;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -16,8 +18,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
 
 /**
  * The backups of one cluster at a location. They share their blocks.
@@ -26,9 +26,10 @@ import picocli.CommandLine.ParameterException;
  *   backups/ID       a {@link Backup}; written after its blocks, and deleted before them
  *   blocks/SHA256    up to 4 MiB of a file
  *   locks/           see {@link ArchiveLock}
+ *   keys/            see {@link ArchiveEncryption}
  * </pre>
  */
-record Archive(Location location, InstantSource clock) implements AutoCloseable {
+record Archive(ObjectStore location, InstantSource clock) implements AutoCloseable {
     static final String BACKUPS = "backups";
     static final String BLOCKS = "blocks";
     static final int BLOCK_BYTES = 4 << 20;
@@ -36,15 +37,6 @@ record Archive(Location location, InstantSource clock) implements AutoCloseable 
 
     /** A prune deletes nothing else, in case the location has other files. */
     private static final Pattern OWN_BLOCK = Pattern.compile(HASH.pattern() + "(\\.\\d+\\.tmp)?");
-
-    /** Opens the location that a command names. */
-    static Archive open(String location, CommandSpec command) throws IOException {
-        try {
-            return new Archive(Location.of(location, System.getenv()), InstantSource.system());
-        } catch (IllegalArgumentException e) {
-            throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);
-        }
-    }
 
     static String hash(byte[] bytes) {
         return Hashing.sha256().hashBytes(bytes).toString();
@@ -76,7 +68,7 @@ record Archive(Location location, InstantSource clock) implements AutoCloseable 
     Backup read(BackupId id) throws IOException {
         return Backup.decode(
                 id,
-                location.get(BACKUPS, id.toString())
+                get(BACKUPS + "/" + id)
                         .orElseThrow(
                                 () -> new IOException("backup " + id + " was just pruned; run the command again")));
     }
@@ -86,12 +78,20 @@ record Archive(Location location, InstantSource clock) implements AutoCloseable 
         if (Thread.interrupted()) { // reading a file ignores interrupts
             throw new InterruptedException();
         }
-        byte[] bytes = location.get(BLOCKS, hash)
+        byte[] bytes = get(BLOCKS + "/" + hash)
                 .orElseThrow(() -> new DamagedBackupException(BLOCKS + "/" + hash + " is missing"));
         if (!hash(bytes).equals(hash)) {
             throw new DamagedBackupException(BLOCKS + "/" + hash + " does not match its hash");
         }
         return bytes;
+    }
+
+    private Optional<byte[]> get(String name) throws IOException {
+        try {
+            return location.get(name);
+        } catch (CorruptObjectException e) {
+            throw new DamagedBackupException(name + " cannot be decrypted, because it was damaged or replaced");
+        }
     }
 
     /** Writes files into a directory, and returns their paths. They are not durable yet. */
@@ -145,11 +145,11 @@ record Archive(Location location, InstantSource clock) implements AutoCloseable 
             if (!dryRun) {
                 for (BackupId id : removed) {
                     lock.keep();
-                    location.delete(BACKUPS, id.toString());
+                    location.delete(BACKUPS + "/" + id);
                 }
                 var _ = Parallel.map(unused, name -> {
                     lock.keep();
-                    location.delete(BLOCKS, name);
+                    location.delete(BLOCKS + "/" + name);
                     return name;
                 });
             }

@@ -2,6 +2,8 @@ package io.walnut.cli.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.walnut.node.objects.CorruptObjectException;
+import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.task.CriticalSection;
 import java.io.IOException;
 import java.time.Duration;
@@ -28,12 +30,12 @@ final class ArchiveLock implements AutoCloseable {
     /** Others remove a lock after this time. The difference is for clocks and for requests in flight. */
     private static final Duration STALE = Duration.ofHours(1);
 
-    private final Location location;
+    private final ObjectStore location;
     private final InstantSource clock;
     private final String name;
     private Instant renewed; // guarded by this
 
-    ArchiveLock(Location location, String kind, InstantSource clock) throws IOException {
+    ArchiveLock(ObjectStore location, String kind, InstantSource clock) throws IOException {
         this.location = location;
         this.clock = clock;
         this.name = kind + "-" + UUID.randomUUID();
@@ -51,14 +53,19 @@ final class ArchiveLock implements AutoCloseable {
     }
 
     private void removeIfStale(String other) throws IOException {
-        String millis = location.get(FOLDER, other)
-                .map(bytes -> new String(bytes, UTF_8))
-                .orElse("0");
+        String millis;
+        try {
+            millis = location.get(FOLDER + "/" + other)
+                    .map(bytes -> new String(bytes, UTF_8))
+                    .orElse("0");
+        } catch (CorruptObjectException e) {
+            millis = "unknown";
+        }
         if (!millis.matches("\\d{1,18}") || clock.millis() - Long.parseLong(millis) < STALE.toMillis()) {
             throw new IOException("'backup " + other.substring(0, other.indexOf('-')) + "' is running on " + location
                     + "; try again later. If it was killed, wait an hour or delete " + FOLDER + "/" + other);
         }
-        location.delete(FOLDER, other);
+        location.delete(FOLDER + "/" + other);
     }
 
     /** To be called before each change. */
@@ -77,12 +84,12 @@ final class ArchiveLock implements AutoCloseable {
     private Instant write() throws IOException {
         Instant now = clock.instant();
         byte[] millis = Long.toString(now.toEpochMilli()).getBytes(UTF_8);
-        CriticalSection.run(() -> location.put(FOLDER, name, millis));
+        CriticalSection.run(() -> location.put(FOLDER + "/" + name, millis));
         return now;
     }
 
     @Override
     public void close() throws IOException {
-        CriticalSection.run(() -> location.delete(FOLDER, name));
+        CriticalSection.run(() -> location.delete(FOLDER + "/" + name));
     }
 }

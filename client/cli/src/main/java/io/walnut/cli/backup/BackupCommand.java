@@ -6,11 +6,13 @@ import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
+import io.walnut.node.objects.ObjectLock;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -24,7 +26,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.Spec;
 
@@ -41,10 +43,6 @@ import picocli.CommandLine.Spec;
             BackupCommand.Prune.class
         })
 public final class BackupCommand implements Runnable {
-    static final String LOCATION =
-            "A directory, or s3://BUCKET/PREFIX. S3 needs the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,"
-                    + " and AWS_REGION or AWS_ENDPOINT_URL. AWS_CA_BUNDLE names the CA of a private store.";
-
     private final Terminal terminal;
 
     @Spec
@@ -60,14 +58,18 @@ public final class BackupCommand implements Runnable {
     }
 
     abstract static class OnArchive implements Callable<Integer> {
-        @Parameters(index = "0", paramLabel = "LOCATION", description = LOCATION)
-        String location;
+        @Mixin
+        ArchiveOptions options;
 
         @ParentCommand
         BackupCommand parent;
 
         @Spec
         CommandSpec spec;
+
+        Archive open() throws IOException {
+            return options.open(spec, false);
+        }
 
         abstract int run(Archive archive, Terminal terminal) throws IOException, InterruptedException;
 
@@ -77,7 +79,7 @@ public final class BackupCommand implements Runnable {
         }
 
         private int openAndRun() throws IOException, InterruptedException {
-            try (Archive archive = Archive.open(location, spec)) {
+            try (Archive archive = open()) {
                 return run(archive, parent.terminal);
             } catch (DamagedBackupException | WalCorruptException e) {
                 spec.commandLine()
@@ -108,11 +110,42 @@ public final class BackupCommand implements Runnable {
                 description = "Back up what the node has applied, even if the cluster has no leader.")
         boolean allowStale;
 
+        @Option(
+                names = "--lock-for",
+                paramLabel = "TIME",
+                converter = ClientOptions.TimeConverter.class,
+                description = "Protect all that this backup needs with S3 Object Lock for this long, such as 30d.")
+        @Nullable
+        Duration lockFor;
+
+        @Option(
+                names = "--lock-compliance",
+                description = "Lock in compliance mode, which no user can undo (default: governance mode).")
+        boolean compliance;
+
+        @Override
+        Archive open() throws IOException {
+            if (compliance && lockFor == null) {
+                throw new ParameterException(spec.commandLine(), "--lock-compliance needs --lock-for");
+            }
+            if (lockFor != null && !options.config(spec).isS3()) {
+                throw new ParameterException(spec.commandLine(), "--lock-for needs a location in S3, not a directory");
+            }
+            return options.open(spec, true);
+        }
+
         @Override
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
             try (Walnut walnut = client.connect(terminal);
                     BackupRun run = new BackupRun(archive, full)) {
                 Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, run::store);
+                if (lockFor != null) {
+                    run.lock(
+                            backup,
+                            new ObjectLock(
+                                    archive.clock().instant().plus(lockFor).truncatedTo(ChronoUnit.SECONDS),
+                                    compliance));
+                }
                 Map<String, @Nullable Object> row =
                         row(BackupId.parse(backup.id()).orElseThrow(), backup);
                 row.put("copied_bytes", run.copiedBytes());

@@ -1,6 +1,7 @@
 package io.walnut.cli.backup;
 
 import io.walnut.node.grpc.admin.RemoteSnapshot;
+import io.walnut.node.objects.ObjectLock;
 import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotFile;
@@ -116,7 +117,7 @@ final class BackupRun implements AutoCloseable {
                     snapshot.completeMs(),
                     stored);
             lock.keep();
-            archive.location().put(Archive.BACKUPS, backup.id(), backup.encode());
+            archive.location().put(Archive.BACKUPS + "/" + backup.id(), backup.encode());
             return backup;
         } catch (WalCorruptException e) {
             snapshot.markDamaged();
@@ -125,6 +126,20 @@ final class BackupRun implements AutoCloseable {
             throw new IOException(e.getMessage() + "; run the command again with --full", e);
         } finally {
             DurableFiles.deleteTree(scratch);
+        }
+    }
+
+    /** Locks the blocks of a backup, including those that earlier backups have stored, and then its description. */
+    void lock(Backup backup, ObjectLock retention) throws IOException, InterruptedException {
+        try {
+            var _ = Parallel.map(backup.blocks(), hash -> {
+                lock.keep();
+                archive.location().lock(Archive.BLOCKS + "/" + hash, retention);
+                return hash;
+            });
+            archive.location().lock(Archive.BACKUPS + "/" + backup.id(), retention);
+        } catch (IOException e) {
+            throw new IOException("backup " + backup.id() + " is complete, but not locked: " + e.getMessage(), e);
         }
     }
 
@@ -161,7 +176,7 @@ final class BackupRun implements AutoCloseable {
                 String hash = Archive.hash(block);
                 lock.keep();
                 if (!blocks.contains(hash)) {
-                    archive.location().put(Archive.BLOCKS, hash, block);
+                    archive.location().put(Archive.BLOCKS + "/" + hash, block);
                     blocks.add(hash);
                 }
                 hashes.add(hash);

@@ -8,16 +8,16 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /** The options that say what to restore. A mixin for {@code walnut restore}. */
 public final class RestorePoint {
-    @Parameters(index = "0", paramLabel = "LOCATION", description = BackupCommand.LOCATION)
-    String location;
+    @Mixin
+    ArchiveOptions options;
 
     @Option(names = "--backup", paramLabel = "ID", description = "Restore this backup (default: the newest).")
     @Nullable
@@ -45,7 +45,7 @@ public final class RestorePoint {
             throw new ParameterException(spec.commandLine(), "give only one of --backup, --to-index and --to-time");
         }
         UsageErrors.require(spec, "--to-index", index == null ? 0 : index, 0);
-        Archive archive = Archive.open(location, spec);
+        Archive archive = options.open(spec, false);
         try {
             List<BackupId> ids = archive.find(backup);
             return new Restore(

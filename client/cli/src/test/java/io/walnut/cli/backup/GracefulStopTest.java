@@ -7,6 +7,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.Main;
 import io.walnut.node.Members;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
+import io.walnut.node.objects.LocalS3;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +40,7 @@ class GracefulStopTest {
         node = new Members(1);
         node.startAll(directory);
         try (Walnut walnut = Walnut.connect(node.endpoints());
-                Archive archive = new Archive(Location.of(BUCKET, s3.variables()), InstantSource.system());
+                Archive archive = new Archive(LocalS3.open(BUCKET, s3.variables()), InstantSource.system());
                 BackupRun run = new BackupRun(archive, false)) {
             walnut.createLog("orders");
             walnut.append("orders", Record.of(new byte[1]));

@@ -2,6 +2,7 @@ package io.walnut.cli.backup;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.storage.EntryTag;
@@ -36,7 +37,7 @@ class RestoreTest {
                         directory.resolve("raft"))
                 .withMaxEntryBytes(4096)
                 .withSegmentBytes(0);
-        Archive archive = new Archive(new DirectoryLocation(directory), InstantSource.system());
+        Archive archive = new Archive(new DirectoryObjectStore(directory), InstantSource.system());
         List<Backup.Stored> files = new ArrayList<>(
                 List.of(new Backup.Stored(new SnapshotFile("image", 0, "0".repeat(64)), 0, 0, List.of())));
         try (Wal wal = Wal.open(directory.resolve("wal"), options.wal())) {
@@ -61,7 +62,7 @@ class RestoreTest {
             for (var segment : wal.checkpoint(Files.createDirectory(directory.resolve("links")))
                     .segments()) {
                 byte[] bytes = Files.readAllBytes(segment.path());
-                archive.location().put(Archive.BLOCKS, Archive.hash(bytes), bytes);
+                archive.location().put(Archive.BLOCKS + "/" + Archive.hash(bytes), bytes);
                 files.add(new Backup.Stored(
                         SnapshotFile.of(segment.path()),
                         segment.baseLsn(),
@@ -71,7 +72,7 @@ class RestoreTest {
         }
         BackupId id = new BackupId(Instant.EPOCH, 3);
         archive.location()
-                .put(Archive.BACKUPS, id.toString(), new Backup(id.toString(), "test", "", "n1", 0, files).encode());
+                .put(Archive.BACKUPS + "/" + id, new Backup(id.toString(), "test", "", "n1", 0, files).encode());
 
         try (Restore restore = new Restore(archive, archive.ids(), 2, null)) {
             assertThatThrownBy(() -> restore.into(options, directory))

@@ -1,0 +1,5 @@
+/** {@code walnut key-file ...}: the keys that encrypt backups and archived records. */
+@NullMarked
+package io.walnut.cli.keyfile;
+
+import org.jspecify.annotations.NullMarked;
