@@ -1,5 +1,6 @@
 package io.walnut.client;
 
+import com.google.protobuf.ByteString;
 import io.walnut.protocol.v1.AlterLogRequest;
 import io.walnut.protocol.v1.AlterLogResponse;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
@@ -15,6 +16,9 @@ import io.walnut.protocol.v1.DescribeLogResponse;
 import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.FenceLogRequest;
 import io.walnut.protocol.v1.FindOffsetRequest;
+import io.walnut.protocol.v1.Freshness;
+import io.walnut.protocol.v1.GetRequest;
+import io.walnut.protocol.v1.GetResponse;
 import io.walnut.protocol.v1.LeaseCursorRequest;
 import io.walnut.protocol.v1.LeaseCursorResponse;
 import io.walnut.protocol.v1.ListLogsRequest;
@@ -30,6 +34,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -255,5 +260,24 @@ final class AdminCalls {
         String node = Endpoints.parseOne(endpoint);
         return ClusterStatus.of(
                 caller.callAt(ClusterServiceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance(), node));
+    }
+
+    Optional<StoredRecord> get(String log, byte[] key, ReadOptions options) {
+        boolean linearizable = options.endpoint().isEmpty() && options.freshness.equals(Freshness.getDefaultInstance());
+        GetRequest request = GetRequest.newBuilder()
+                .setLog(LogNames.check(log))
+                .setKey(ByteString.copyFrom(key))
+                .setFreshness(options.freshness)
+                .setConsistency(
+                        linearizable
+                                ? ReadConsistency.READ_CONSISTENCY_LINEARIZABLE
+                                : ReadConsistency.READ_CONSISTENCY_COMMITTED)
+                .build();
+        GetResponse answer = options.endpoint()
+                .map(node -> caller.callAt(LogServiceGrpc.getGetMethod(), request, node))
+                .orElseGet(() -> caller.call(LogServiceGrpc.getGetMethod(), request));
+        return answer.hasRecord()
+                ? BatchCodec.decode(log, answer.getRecord()).stream().findFirst()
+                : Optional.empty();
     }
 }

@@ -1,7 +1,12 @@
 package io.walnut.client;
 
+import com.google.protobuf.ByteString;
 import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.EncodedBatch;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What must hold for an append to be accepted. Checked by the log itself, so no other append can come in between. Immutable.
@@ -12,8 +17,17 @@ import io.walnut.protocol.v1.EncodedBatch;
  *
  * @param endOffset where the log must end, or -1 for anywhere
  * @param writerEpoch the epoch of the writer, or 0 for none
+ * @param idempotencyKey a key that the log must not have seen within its window, or null
+ * @param key a key whose newest record must be at {@code keyOffset}, or null
+ * @param keyOffset an offset, or -1 if the key must be absent
  */
-public record AppendCondition(long endOffset, long writerEpoch) {
+public record AppendCondition(
+        long endOffset,
+        long writerEpoch,
+        @Nullable String idempotencyKey,
+        @Nullable ByteBuffer key,
+        long keyOffset) {
+    private static final long ABSENT = -1;
     static final long ANYWHERE = -1;
     static final AppendCondition NONE = new AppendCondition(ANYWHERE, 0);
 
@@ -23,6 +37,60 @@ public record AppendCondition(long endOffset, long writerEpoch) {
             throw new IllegalArgumentException("end offset " + endOffset + ", writer epoch " + writerEpoch
                     + "; expected an offset of -1 or more and an epoch of 0 or more");
         }
+        if (keyOffset < ABSENT) {
+            throw new IllegalArgumentException("the key's offset is " + keyOffset + "; expected -1 or more");
+        }
+        if (idempotencyKey != null && !StandardCharsets.UTF_8.newEncoder().canEncode(idempotencyKey)) {
+            throw new IllegalArgumentException(
+                    "the idempotency key has an unpaired surrogate; expected valid Unicode text");
+        }
+        key = key == null ? null : ByteString.copyFrom(key.duplicate()).asReadOnlyByteBuffer();
+    }
+
+    /** Creates a condition without keys. */
+    public AppendCondition(long endOffset, long writerEpoch) {
+        this(endOffset, writerEpoch, null, null, ABSENT);
+    }
+
+    @Override
+    public @Nullable ByteBuffer key() {
+        return key == null ? null : key.duplicate();
+    }
+
+    /**
+     * The log must not have seen this key within its {@linkplain LogSettings#withIdempotencyWindow window}, from any client. Otherwise
+     * nothing is appended, and the append returns the first offsets with {@link Appended#duplicate} set. If the records differ from the
+     * first ones, it fails with {@link WalnutException.IdempotencyConflict}.
+     *
+     * @param key 1 to 255 bytes in UTF-8, such as the id of a payment
+     */
+    public static AppendCondition idempotencyKey(String key) {
+        return NONE.withIdempotencyKey(key);
+    }
+
+    /** Returns the same condition with an idempotency key. A repeat is recognised before the rest of the condition is checked. */
+    public AppendCondition withIdempotencyKey(String newKey) {
+        return new AppendCondition(endOffset, writerEpoch, Objects.requireNonNull(newKey, "key"), key, keyOffset);
+    }
+
+    /**
+     * The newest record of a key must be at this offset, as {@link Walnut#get(String, byte[])} returned it. Otherwise the append fails
+     * with {@link WalnutException.KeyMismatch}. The log must be compacted by key.
+     */
+    public static AppendCondition keyAt(byte[] key, long offset) {
+        if (offset < 0) {
+            throw new IllegalArgumentException("offset is " + offset + "; expected 0 or more");
+        }
+        return new AppendCondition(ANYWHERE, 0, null, ByteBuffer.wrap(key), offset);
+    }
+
+    /** Like {@link #keyAt}, but the key must have no record, or its newest record must delete it. */
+    public static AppendCondition keyAbsent(byte[] key) {
+        return new AppendCondition(ANYWHERE, 0, null, ByteBuffer.wrap(key), ABSENT);
+    }
+
+    boolean hasKeys() {
+        return idempotencyKey != null || key != null;
     }
 
     /**
@@ -46,7 +114,7 @@ public record AppendCondition(long endOffset, long writerEpoch) {
 
     /** Returns the same condition with this writer epoch. */
     public AppendCondition withWriterEpoch(long epoch) {
-        return new AppendCondition(endOffset, epoch);
+        return new AppendCondition(endOffset, epoch, idempotencyKey, key, keyOffset);
     }
 
     /** Returns the condition of the batch that directly follows so many records. */
@@ -60,6 +128,15 @@ public record AppendCondition(long endOffset, long writerEpoch) {
     AppendRequest.Builder request(String log, EncodedBatch batch) {
         AppendRequest.Builder request =
                 AppendRequest.newBuilder().setLog(log).setBatch(batch).setWriterEpoch(writerEpoch);
+        if (idempotencyKey != null) {
+            request.setIdempotencyKey(idempotencyKey);
+        }
+        if (key != null) {
+            request.getKeyConditionBuilder().setKey(ByteString.copyFrom(key.duplicate()));
+            if (keyOffset != ABSENT) {
+                request.getKeyConditionBuilder().setOffset(keyOffset);
+            }
+        }
         return endOffset == ANYWHERE ? request : request.setExpectedOffset(endOffset);
     }
 }

@@ -29,7 +29,10 @@ public record AppenderOptions(
      * @throws IllegalArgumentException if a limit is out of range
      */
     public AppenderOptions {
-        Objects.requireNonNull(condition, "condition");
+        if (Objects.requireNonNull(condition, "condition").hasKeys()) {
+            throw new IllegalArgumentException(
+                    "an appender cannot have an idempotency key or a condition on a key, because these apply to one batch; use append or appendAsync");
+        }
         if (linger.isNegative() || linger.compareTo(Duration.ofMinutes(1)) > 0) {
             throw new IllegalArgumentException("linger is " + linger + "; expected 0 to 1 minute");
         }

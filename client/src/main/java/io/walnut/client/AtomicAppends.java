@@ -3,6 +3,7 @@ package io.walnut.client;
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.AppendAllResponse;
 import io.walnut.protocol.v1.AppendRequest;
+import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ProducerStamp;
@@ -126,8 +127,12 @@ final class AtomicAppends {
         stamped.getAppendsBuilderList().forEach(append -> append.setProducer(stamps.next(append.getLog())));
         AppendAllRequest request = stamped.build();
         try {
-            AppendAllResponse answer = caller.call(LogServiceGrpc.getAppendAllMethod(), request, end);
+            AppendAllResponse answer = caller.call(LogServiceGrpc.getAppendAllMethod(), guarded(request), end);
             request.getAppendsList().forEach(stamps::appended);
+            if (request.getAppendsList().stream().anyMatch(AppendRequest::hasIdempotencyKey)
+                    && answer.getAppendsList().stream().anyMatch(AppendResponse::getDuplicate)) {
+                stamps.nextEpoch(); // a repeated key has not advanced the sequence, but a retry has
+            }
             return answer.getAppendsList().stream().map(Appended::of).toList();
         } catch (WalnutException e) {
             List<AppendAttempts> attempts = request.getAppendsList().stream()
@@ -136,6 +141,17 @@ final class AtomicAppends {
             e.resolver = attempts.isEmpty() ? null : () -> wereApplied(attempts);
             throw e;
         }
+    }
+
+    /** Makes a node that does not know keys refuse the request. It would otherwise ignore them. */
+    private static AppendAllRequest guarded(AppendAllRequest request) {
+        AppendAllRequest.Builder guarded = request.toBuilder();
+        for (AppendRequest.Builder append : guarded.getAppendsBuilderList()) {
+            if (append.hasIdempotencyKey() || append.hasKeyCondition()) {
+                append.setKeyedLog(append.getLog()).clearLog();
+            }
+        }
+        return guarded.build();
     }
 
     /** One log would do, unless it has been created anew since. */

@@ -39,6 +39,8 @@ final class ClientErrors {
         table.put(ErrorCode.ERROR_CODE_OUT_OF_SEQUENCE, refused(WalnutException.OutOfSequence::new));
         table.put(ErrorCode.ERROR_CODE_FENCED, refused(WalnutException.Fenced::new));
         table.put(ErrorCode.ERROR_CODE_OFFSET_MISMATCH, refused(WalnutException.OffsetMismatch::new));
+        table.put(ErrorCode.ERROR_CODE_KEY_MISMATCH, refused(WalnutException.KeyMismatch::new));
+        table.put(ErrorCode.ERROR_CODE_IDEMPOTENCY_CONFLICT, refused(WalnutException.IdempotencyConflict::new));
         table.put(ErrorCode.ERROR_CODE_CURSOR_MOVED, refused(WalnutException.CursorMoved::new));
         table.put(ErrorCode.ERROR_CODE_CURSOR_LEASED, refused(WalnutException.CursorLeased::new));
         table.put(ErrorCode.ERROR_CODE_UNAUTHENTICATED, refused(WalnutException.Unauthenticated::new));

@@ -1,6 +1,7 @@
 package io.walnut.client;
 
 import java.time.Instant;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
@@ -43,6 +44,11 @@ public interface Log {
 
     /** Opens an appender that continues where the last one of this producer stopped. */
     Appender resume(String producer);
+
+    /** Returns the newest record of a key, if the log is compacted by key. */
+    default Optional<StoredRecord> get(byte[] key) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement get");
+    }
 
     /** Reads records up to the current end. */
     LogReader read(ReadOptions options);

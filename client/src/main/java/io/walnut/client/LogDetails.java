@@ -48,6 +48,8 @@ public record LogDetails(
                 LogInfo.of(log),
                 // Nodes omit a lag of 0.
                 LogSettings.of(details.getSettings())
+                        .withIdempotencyWindow(
+                                Duration.ofMillis(details.getSettings().getIdempotencyWindowMs()))
                         .withMinCompactionLag(
                                 Duration.ofMillis(details.getSettings().getMinCompactionLagMs())),
                 details.getBytes(),

@@ -26,6 +26,7 @@ public final class LogSettings {
             .withCompactByKey(false)
             .withKeepDeletes(Duration.ZERO)
             .withMinCompactionLag(Duration.ZERO)
+            .withIdempotencyWindow(Duration.ZERO)
             .withCompression(Compression.NONE)
             .withMaxRecordBytes(0)
             .withMaxBytesPerSecond(0)
@@ -114,6 +115,16 @@ public final class LogSettings {
     /** Returns how long new records are kept out of compactions, or 0. */
     public long minCompactionLagMs() {
         return values.getMinCompactionLagMs();
+    }
+
+    /** Sets for how long after its first use an idempotency key is recognised; zero for 24 hours. Keys that are in use keep their window. */
+    public LogSettings withIdempotencyWindow(Duration time) {
+        return with(values.toBuilder().setIdempotencyWindowMs(millis(time)));
+    }
+
+    /** Returns the window of idempotency keys in milliseconds, or 0 for the default. */
+    public long idempotencyWindowMs() {
+        return values.getIdempotencyWindowMs();
     }
 
     /** Compresses the batches that are appended from now on. */

@@ -1,6 +1,7 @@
 package io.walnut.client;
 
 import java.time.Instant;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 
@@ -79,5 +80,10 @@ record NamedLog(Walnut walnut, String name) implements Log {
     @Override
     public LogInfo seal() {
         return walnut.seal(name);
+    }
+
+    @Override
+    public Optional<StoredRecord> get(byte[] key) {
+        return walnut.get(name, key);
     }
 }

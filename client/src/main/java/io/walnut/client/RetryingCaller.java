@@ -21,6 +21,7 @@ final class RetryingCaller {
             LogServiceGrpc.getDescribeLogMethod(),
             LogServiceGrpc.getListLogsMethod(),
             LogServiceGrpc.getFindOffsetMethod(),
+            LogServiceGrpc.getGetMethod(),
             ClusterServiceGrpc.getStatusMethod());
 
     private final ClusterAccess cluster;

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -132,8 +133,14 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      *
      * @throws WalnutException.OffsetMismatch if the log does not end at the offset of the condition
      * @throws WalnutException.Fenced if a writer with a higher epoch has taken over the log
+     * @throws WalnutException.KeyMismatch if the key of the condition is not at its offset
+     * @throws WalnutException.IdempotencyConflict if the idempotency key has been used for other records
      */
     public Appended append(String log, AppendCondition condition, Record... records) {
+        if (condition.hasKeys()) { // with a producer of its own, so that a refusal does not disturb other appends
+            return appendAll(List.of(LogAppend.to(log, records).onlyIf(condition)))
+                    .get(0);
+        }
         LogNames.check(log);
         if (Thread.currentThread().isInterrupted()) {
             throw ClientErrors.interrupted("append to log '" + log + "'", false, null);
@@ -161,8 +168,16 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return appendAsync(log, AppendCondition.NONE, records);
     }
 
-    /** Appends records like {@link #appendAsync(String, Record...)}, but only if a condition holds. */
+    /**
+     * Appends records like {@link #appendAsync(String, Record...)}, but only if a condition holds. Appends with an idempotency key or a
+     * condition on a key run like {@link #appendAllAsync}: in any order, and a later append does not settle their outcome.
+     */
     public CompletableFuture<Appended> appendAsync(String log, AppendCondition condition, Record... records) {
+        if (condition.hasKeys()) {
+            var request =
+                    AtomicAppends.request(List.of(LogAppend.to(log, records).onlyIf(condition)));
+            return async.supply(() -> atomicAppends.append(request).get(0));
+        }
         LogNames.check(log);
         return pipelines.append(log, BatchEncoder.encode(records), condition).future;
     }
@@ -319,6 +334,36 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     }
 
     // ---- Reading
+
+    /**
+     * Returns the newest record of a key in a log that is compacted by key. Sees everything that was acknowledged before the call.
+     *
+     * @return empty if the key has no record, or if its newest record deletes it
+     * @throws WalnutException.InvalidRequest if the log is not compacted by key
+     */
+    public Optional<StoredRecord> get(String log, byte[] key) {
+        return get(log, key, ReadOptions.from(0));
+    }
+
+    /**
+     * Returns the newest record of a key at a certain node, or with a weaker freshness.
+     *
+     * @param options only {@link ReadOptions#at}, {@link ReadOptions#after} and {@link ReadOptions#notOlderThan} apply
+     */
+    public Optional<StoredRecord> get(String log, byte[] key, ReadOptions options) {
+        return admin.get(log, key, options);
+    }
+
+    /** Returns the newest record of a key without blocking; see {@link #get(String, byte[])}. */
+    public CompletableFuture<Optional<StoredRecord>> getAsync(String log, byte[] key) {
+        return getAsync(log, key, ReadOptions.from(0));
+    }
+
+    /** Returns the newest record of a key without blocking; see {@link #get(String, byte[], ReadOptions)}. */
+    public CompletableFuture<Optional<StoredRecord>> getAsync(String log, byte[] key, ReadOptions options) {
+        byte[] copy = key.clone();
+        return async.supply(() -> get(log, copy, options));
+    }
 
     /**
      * Reads the records from an offset up to the current end of the log.

@@ -4,6 +4,7 @@ import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.ErrorDetail;
 import io.walnut.text.Printable;
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -81,7 +82,14 @@ public abstract sealed class WalnutException extends RuntimeException {
      * client port of a node.
      */
     public static sealed class InvalidRequest extends WalnutException
-            permits OffsetMismatch, CursorMoved, CursorLeased, Unauthenticated, PermissionDenied, Refused {
+            permits OffsetMismatch,
+                    KeyMismatch,
+                    IdempotencyConflict,
+                    CursorMoved,
+                    CursorLeased,
+                    Unauthenticated,
+                    PermissionDenied,
+                    Refused {
         private static final long serialVersionUID = 1L;
 
         InvalidRequest(Facts facts) {
@@ -108,6 +116,29 @@ public abstract sealed class WalnutException extends RuntimeException {
         /** Returns the end of the log, that is, the offset after its last record. */
         public long endOffset() {
             return detail.getEndOffset();
+        }
+    }
+
+    /** Thrown if the newest record of a key is not where the append expected it ({@link AppendCondition#keyAt}). */
+    public static final class KeyMismatch extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        KeyMismatch(Facts facts) {
+            super(facts);
+        }
+
+        /** Returns the offset of the key's newest record, or empty if the key is absent. */
+        public OptionalLong keyOffset() {
+            return detail.hasKeyOffset() ? OptionalLong.of(detail.getKeyOffset()) : OptionalLong.empty();
+        }
+    }
+
+    /** Thrown if an idempotency key has been used for other records within the log's window. */
+    public static final class IdempotencyConflict extends InvalidRequest {
+        private static final long serialVersionUID = 1L;
+
+        IdempotencyConflict(Facts facts) {
+            super(facts);
         }
     }
 

@@ -109,6 +109,11 @@ public final class DataDirectory implements AutoCloseable {
         return raftIn(directory);
     }
 
+    /** Returns the directory of the index of keys, which the node can rebuild. */
+    public Path keys() {
+        return directory.resolve("keys");
+    }
+
     public static Path raftIn(Path dataDirectory) {
         return dataDirectory.resolve("raft");
     }

@@ -1,6 +1,7 @@
 package io.walnut.node;
 
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.retention.ProducerExpiry;
@@ -13,6 +14,7 @@ import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.LogIndex;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -20,8 +22,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 
 /**
- * The commands that a leader proposes without a request from a client: retention, compaction, the expiry of producers, corrections of
- * the logs' time, and upgrades of the state.
+ * The commands that a leader proposes without a request from a client: retention, compaction, the expiry of producers, the storing of
+ * idempotency keys, corrections of the logs' time, and upgrades of the state.
  */
 final class LogMaintenance implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(250);
@@ -30,6 +32,7 @@ final class LogMaintenance implements AutoCloseable {
     private final GroupLeader leader;
     private final PageReader pages;
     private final boolean servesKafka;
+    private final int entryBytes;
     private final ProducerExpiry producers;
     private final RetentionScheduler retention;
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
@@ -38,10 +41,14 @@ final class LogMaintenance implements AutoCloseable {
     /** Used only by {@link #correctTime}. */
     private CompletableFuture<?> rewinding = CompletableFuture.completedFuture(null);
 
+    /** Used only by {@link #storeIdempotencyKeys}. */
+    private CompletableFuture<?> storingKeys = CompletableFuture.completedFuture(null);
+
     /** Starts retention and the other periodic tasks. */
     LogMaintenance(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
         this.group = group;
         this.leader = leader;
+        this.entryBytes = config.limits().entryBytes();
         this.servesKafka = config.kafka().enabled();
         this.pages = group.logs().pages();
         this.producers = new ProducerExpiry(
@@ -57,6 +64,7 @@ final class LogMaintenance implements AutoCloseable {
                 config.dataDir());
         repeatWhileLeader("upgrade the state", () -> leader.proposeStateVersion(neededStateVersion()));
         repeatWhileLeader("correct the time of the logs", this::correctTime);
+        repeatWhileLeader("store idempotency keys", this::storeIdempotencyKeys);
     }
 
     private void repeatWhileLeader(String action, Runnable task) {
@@ -101,6 +109,18 @@ final class LogMaintenance implements AutoCloseable {
                         .filter(rewind -> rewind.stateVersion() <= group.logs().version())
                         .isPresent()) {
             rewinding = retention.rewind(this::dueRewind);
+        }
+    }
+
+    /** Does not block. After a failure, the next run proposes the same keys again. */
+    private void storeIdempotencyKeys() {
+        List<Command.AppendItem> due =
+                storingKeys.isDone() ? IdempotencyLog.dueBatches(pages.index(), entryBytes) : List.of();
+        if (!due.isEmpty()) {
+            group.writes()
+                    .clock()
+                    .now()
+                    .ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
         }
     }
 

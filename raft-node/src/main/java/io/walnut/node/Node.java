@@ -143,7 +143,7 @@ public final class Node implements AutoCloseable {
             LeaderRequests toLeader = new LeaderRequests();
             raft = toLeader.servedBy(raft);
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
-            GroupReplica replica = new GroupReplica(group, config.nodeId());
+            GroupReplica replica = opened(opened, new GroupReplica(group, config.nodeId(), directory.keys()));
             GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
             LogMaintenance maintenance = opened(opened, new LogMaintenance(group, leader, config));
             opened(opened, new CapacityWatch(group, leader, config));

@@ -24,7 +24,11 @@ final class PendingAppend<R> {
     /** Returns the number of bytes that count against the limits. */
     int sizeBytes() {
         // Another batch of the same entry may have conditions.
-        return batch.bytes().remaining() + Command.ITEM_OVERHEAD_BYTES + Command.CONDITION_BYTES + Command.FLAGS_BYTES;
+        return batch.bytes().remaining()
+                + Command.ITEM_OVERHEAD_BYTES
+                + Command.CONDITION_BYTES
+                + Command.FLAGS_BYTES
+                + batch.keys().sizeBytes();
     }
 
     boolean expired(long nowNanos) {

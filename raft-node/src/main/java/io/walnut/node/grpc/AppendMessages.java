@@ -9,7 +9,9 @@ import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.AppendResponse;
 import io.walnut.protocol.v1.Durability;
 import io.walnut.protocol.v1.EncodedBatch;
+import io.walnut.protocol.v1.KeyCondition;
 import io.walnut.protocol.v1.ProducerStamp;
+import io.walnut.wal.logs.KeyChecks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -23,14 +25,33 @@ final class AppendMessages {
     static NewBatch batch(AppendRequest request) {
         EncodedBatch batch = request.getBatch();
         return new NewBatch(
-                request.getLog().isEmpty() ? request.getGuardedLog() : request.getLog(),
+                logName(request),
                 view(batch.getRecords()),
                 batch.getCount(),
                 batch.getCrc32C(),
                 request.hasProducer() ? stamp(request.getProducer()) : null,
                 optional(request.hasExpectedOffset(), request.getExpectedOffset()),
                 request.getWriterEpoch(),
-                request.getTraceparent());
+                request.getTraceparent(),
+                null,
+                keys(request));
+    }
+
+    private static String logName(AppendRequest request) {
+        if (!request.getLog().isEmpty()) {
+            return request.getLog();
+        }
+        return request.getGuardedLog().isEmpty() ? request.getKeyedLog() : request.getGuardedLog();
+    }
+
+    private static NewBatch.Keys keys(AppendRequest request) {
+        KeyCondition condition = request.getKeyCondition();
+        // No record has an offset beyond the signed range, and the largest one must not be taken for ABSENT.
+        long offset = condition.getOffset() < 0 ? Long.MAX_VALUE : condition.getOffset();
+        return new NewBatch.Keys(
+                request.hasIdempotencyKey() ? request.getIdempotencyKey() : null,
+                request.hasKeyCondition() ? condition.getKey().asReadOnlyByteBuffer() : null,
+                condition.hasOffset() ? offset : KeyChecks.ABSENT);
     }
 
     static NewBatch.Stamp stamp(ProducerStamp stamp) {

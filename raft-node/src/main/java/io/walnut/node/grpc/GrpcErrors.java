@@ -72,11 +72,15 @@ public final class GrpcErrors {
             case ServiceException.RecordTooLarge e -> detail.setRecordInBatch(e.recordInBatch);
             case ServiceException.OutOfRange e ->
                 detail.setStartOffset(e.startOffset).setEndOffset(e.endOffset);
-            case ServiceException.Rejected e ->
+            case ServiceException.Rejected e -> {
                 detail.setStartOffset(e.startOffset)
                         .setEndOffset(e.endOffset)
                         .setCursorOffset(e.cursorOffset)
                         .setCurrentEpoch(e.currentEpoch);
+                if (e.code() == Code.KEY_MISMATCH && e.keyOffset >= 0) {
+                    detail.setKeyOffset(e.keyOffset);
+                }
+            }
             case ServiceException.Damaged e ->
                 detail.setStartOffset(e.startOffset)
                         .setEndOffset(e.endOffset)
@@ -134,6 +138,8 @@ public final class GrpcErrors {
             Map.entry(ErrorCode.ERROR_CODE_INTERNAL, Status.INTERNAL),
             Map.entry(ErrorCode.ERROR_CODE_OFFSET_MISMATCH, Status.ABORTED),
             Map.entry(ErrorCode.ERROR_CODE_CURSOR_MOVED, Status.ABORTED),
+            Map.entry(ErrorCode.ERROR_CODE_KEY_MISMATCH, Status.ABORTED),
+            Map.entry(ErrorCode.ERROR_CODE_IDEMPOTENCY_CONFLICT, Status.ALREADY_EXISTS),
             Map.entry(ErrorCode.ERROR_CODE_UNAUTHENTICATED, Status.UNAUTHENTICATED),
             Map.entry(ErrorCode.ERROR_CODE_PERMISSION_DENIED, Status.PERMISSION_DENIED),
             Map.entry(ErrorCode.ERROR_CODE_REFUSED, Status.FAILED_PRECONDITION),

@@ -64,6 +64,9 @@ final class LogMessages {
         if (policy.minCompactionLagMs() != 0) { // for older clients, an unknown field makes equal settings differ
             answer.getSettingsBuilder().setMinCompactionLagMs(policy.minCompactionLagMs());
         }
+        if (policy.idempotencyWindowMs() != 0) {
+            answer.getSettingsBuilder().setIdempotencyWindowMs(policy.idempotencyWindowMs());
+        }
         if (log.stableOffset() < log.details().info().endOffset()) {
             answer.setStableOffset(log.stableOffset());
         }

@@ -32,6 +32,8 @@ import io.walnut.protocol.v1.FenceLogRequest;
 import io.walnut.protocol.v1.FenceLogResponse;
 import io.walnut.protocol.v1.FindOffsetRequest;
 import io.walnut.protocol.v1.FindOffsetResponse;
+import io.walnut.protocol.v1.GetRequest;
+import io.walnut.protocol.v1.GetResponse;
 import io.walnut.protocol.v1.LeaseCursorRequest;
 import io.walnut.protocol.v1.LeaseCursorResponse;
 import io.walnut.protocol.v1.ListLogsRequest;
@@ -119,6 +121,22 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase {
     @Override
     public void tail(TailRequest request, StreamObserver<ReadResponse> client) {
         new ReadStream(client, errors, hasSockets).tail(service.reads(), request);
+    }
+
+    @Override
+    public void get(GetRequest request, StreamObserver<GetResponse> client) {
+        errors.answer(client, () -> {
+            GetResponse.Builder answer = GetResponse.newBuilder();
+            service.reads()
+                    .get(
+                            CallContexts.current(),
+                            request.getLog(),
+                            request.getKey().asReadOnlyByteBuffer(),
+                            ReadStream.consistency(request.getConsistency()),
+                            ReadStream.freshness(request.getFreshness()))
+                    .ifPresent(record -> answer.setRecord(ReadStream.batch(record, false)));
+            return answer.build();
+        });
     }
 
     @Override

@@ -103,7 +103,7 @@ final class ReadStream implements ReadSink {
         };
     }
 
-    private static ReadSpec.MinFreshness freshness(Freshness freshness) {
+    static ReadSpec.MinFreshness freshness(Freshness freshness) {
         return new ReadSpec.MinFreshness(freshness.getToken(), freshness.getMaxStalenessMs());
     }
 
@@ -134,16 +134,7 @@ final class ReadStream implements ReadSink {
     public void send(LogInfo log, RecordPage page, boolean atEnd) {
         ReadResponse.Builder message = ReadResponse.newBuilder();
         for (RecordPage.Run run : page.runs()) {
-            message.addBatches(StoredBatch.newBuilder()
-                    .setBaseOffset(run.baseOffset())
-                    .setTimestampMs(run.timestampMs())
-                    .setBatch(EncodedBatch.newBuilder()
-                            .setRecords(
-                                    hasSocket || !run.bytes().isDirect()
-                                            ? UnsafeByteOperations.unsafeWrap(run.bytes())
-                                            : ByteString.copyFrom(run.bytes().duplicate()))
-                            .setCount(run.count())
-                            .setCrc32C(run.crc32c())));
+            message.addBatches(batch(run, hasSocket));
         }
         OffsetRanges gaps = page.compacted();
         for (int i = 0; i < gaps.size(); i++) {
@@ -157,5 +148,19 @@ final class ReadStream implements ReadSink {
                 .setLogId(log.id())
                 .setBeats(heartbeats)
                 .build());
+    }
+
+    /** @param hasSocket whether the message is serialized before a mapped run is released, so that it needs no copy */
+    static StoredBatch.Builder batch(RecordPage.Run run, boolean hasSocket) {
+        return StoredBatch.newBuilder()
+                .setBaseOffset(run.baseOffset())
+                .setTimestampMs(run.timestampMs())
+                .setBatch(EncodedBatch.newBuilder()
+                        .setRecords(
+                                hasSocket || !run.bytes().isDirect()
+                                        ? UnsafeByteOperations.unsafeWrap(run.bytes())
+                                        : ByteString.copyFrom(run.bytes().duplicate()))
+                        .setCount(run.count())
+                        .setCrc32C(run.crc32c()));
     }
 }

@@ -8,6 +8,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
@@ -39,6 +40,9 @@ public final class AppendOperations {
     /** The encoded size of a cursor move, without the name of the cursor. */
     private static final int MOVE_BYTES = 34;
 
+    /** How often the keys of a request are looked up, if concurrent appends keep making the result stale. */
+    private static final int MAX_LOOKUPS = 8;
+
     private static final long UPGRADE_RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private final LogReplica replica;
@@ -46,6 +50,7 @@ public final class AppendOperations {
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final Quotas quotas;
+    private final KeyLookups keys;
     private final NodeConfig.Limits limits;
     private final long timeoutNanos;
     private final NodeMetrics metrics;
@@ -64,6 +69,7 @@ public final class AppendOperations {
         this.lookup = lookup;
         this.wait = wait;
         this.quotas = quotas;
+        this.keys = new KeyLookups(replica, leader, wait, config.limits().batchBytes());
         this.limits = config.limits();
         this.timeoutNanos = config.append().timeout().toNanos();
         this.metrics = metrics;
@@ -71,18 +77,26 @@ public final class AppendOperations {
 
     /**
      * Checks a batch and appends it. Blocks while the caller is ahead of a quota, or if this node must ask the leader whether the log
-     * exists.
+     * exists. A batch with {@link NewBatch#keys} blocks until its outcome is known.
      *
      * @return a future that completes when the batch is durable on a majority, or fails with a {@link ServiceException}. Functions
      *     that depend on it run in the thread that applies entries, and must not block
      */
     public CompletableFuture<AppendReceipt> append(CallContext call, NewBatch batch) {
         try {
-            call.authorize(ServiceOperation.APPEND, batch.log());
+            authorize(call, batch);
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
         return appendAuthorized(call, batch, null, () -> {});
+    }
+
+    /** The outcome of a condition tells the caller about a key, as a read does. */
+    private static void authorize(CallContext call, NewBatch batch) throws ServiceException {
+        call.authorize(ServiceOperation.APPEND, batch.log());
+        if (batch.keys().conditionKey() != null) {
+            call.authorize(ServiceOperation.READ, batch.log());
+        }
     }
 
     /**
@@ -121,23 +135,18 @@ public final class AppendOperations {
             if (quick != null) {
                 leader.requireLeader();
             }
-            AppendItem item = quick != null
-                    ? item(batch, quick.log(), quick.policy())
-                    : admit(call, List.of(batch)).getFirst();
-            long deadlineNanos = deadlineNanos(call);
-            if (traced == null) {
-                answer = leader.append(item, deadlineNanos, once);
-            } else {
-                traced.checked(batch.log(), batch.count(), batch.sizeBytes());
-                answer = traced.asCurrent(() -> leader.append(item, deadlineNanos, once));
-            }
+            Quotas.Use use = quick != null ? quick : admit(call, List.of(batch)).getFirst();
+            answer = batch.hasKeys()
+                    ? CompletableFuture.completedFuture(
+                            repeatWhileStale(() -> wait.forChange(call, submit(call, batch, use, traced, once))))
+                    : submit(call, batch, use, traced, once);
         } catch (ServiceException | RuntimeException | Error e) {
             answer = CompletableFuture.failedFuture(e);
         }
         return answer.handle((receipt, failure) -> {
             timer.stop();
             if (failure == null) {
-                count(batch);
+                count(batch, receipt);
             } else {
                 metrics.appendErrors.inc();
             }
@@ -150,6 +159,18 @@ public final class AppendOperations {
             }
             return receipt;
         });
+    }
+
+    private CompletableFuture<AppendReceipt> submit(
+            CallContext call, NewBatch batch, Quotas.Use use, @Nullable TracedAppend traced, Runnable admitted)
+            throws ServiceException {
+        AppendItem item = item(call, batch, use);
+        long deadlineNanos = deadlineNanos(call);
+        if (traced == null) {
+            return leader.append(item, deadlineNanos, admitted);
+        }
+        traced.checked(batch.log(), batch.count(), batch.sizeBytes());
+        return traced.asCurrent(() -> leader.append(item, deadlineNanos, admitted));
     }
 
     /** Returns a name for a span. The message is not suitable, because it may quote the request. */
@@ -169,21 +190,53 @@ public final class AppendOperations {
     public List<AppendReceipt> appendAll(CallContext call, List<NewBatch> batches, List<CursorUpdate> updates)
             throws ServiceException {
         for (NewBatch batch : batches) {
-            call.authorize(ServiceOperation.APPEND, batch.log());
+            authorize(call, batch);
         }
         for (CursorUpdate update : updates) {
             call.authorize(ServiceOperation.MOVE_CURSOR, update.log());
         }
         leader.requireLeader();
         long bytes = checkParts(batches, updates);
+        if (batches.size() == 1 && updates.isEmpty() && batches.getFirst().hasKeys()) { // it can share an entry
+            return List.of(wait.forChange(call, appendAuthorized(call, batches.getFirst(), null, () -> {})));
+        }
         List<Command.CursorMove> moves = new ArrayList<>();
         for (CursorUpdate update : updates) {
             moves.add(update.toMove(lookup.atLeader(call, update.log(), Command.ANY_LOG)));
         }
-        List<AppendItem> items = admit(call, batches);
-        if (bytes + (long) Command.FLAGS_BYTES * items.size() > limits.entryBytes()) {
-            // The times only speed up searches, so they must not lower the limit.
-            items.replaceAll(item -> item.withRecordTimes(RecordTimes.UNKNOWN));
+        List<Quotas.Use> uses = admit(call, batches);
+        return repeatWhileStale(() -> applyAll(call, batches, uses, moves, bytes));
+    }
+
+    /** Repeats an append that was refused only because its keys must be looked up again. */
+    private static <T> T repeatWhileStale(CallRunner.Work<T> append) throws ServiceException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return append.run();
+            } catch (ServiceException.Rejected e) {
+                if (e.reason != Result.Reason.STALE_LOOKUP || attempt == MAX_LOOKUPS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private List<AppendReceipt> applyAll(
+            CallContext call, List<NewBatch> batches, List<Quotas.Use> uses, List<Command.CursorMove> moves, long bytes)
+            throws ServiceException {
+        List<AppendItem> items = new ArrayList<>(batches.size());
+        for (int i = 0; i < batches.size(); i++) {
+            items.add(item(call, batches.get(i), uses.get(i)));
+        }
+        if (bytes
+                        + items.stream()
+                                .mapToLong(item ->
+                                        Command.FLAGS_BYTES + item.keys().sizeBytes())
+                                .sum()
+                > limits.entryBytes()) {
+            // Times and fingerprints only save work, so they must not lower the limit.
+            items.replaceAll(item -> item.withRecordTimes(RecordTimes.UNKNOWN)
+                    .withKeys(item.keys().withoutFingerprints()));
         }
         var result = (Result.Appends)
                 wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), items, moves)));
@@ -196,7 +249,9 @@ public final class AppendOperations {
                 receipts.add(AppendReceipt.of(outcome, items.get(i).logId(), replica));
             }
         }
-        batches.forEach(this::count);
+        for (int i = 0; i < batches.size(); i++) {
+            count(batches.get(i), receipts.get(i));
+        }
         return receipts;
     }
 
@@ -219,12 +274,21 @@ public final class AppendOperations {
                 throw ServiceException.invalid("some appends have a producer and others have none; a retry would append"
                         + " the latter again");
             }
+            if (updates.isEmpty()
+                    && (batch.keys().idempotencyKey() == null)
+                            != (batches.getFirst().keys().idempotencyKey() == null)) {
+                throw ServiceException.invalid(
+                        "some appends have an idempotency key and others have none; a repeat would append the latter again: give each of them the key");
+            }
             ArgumentChecks.checkLogName(batch.log());
             if (!names.add(batch.log())) {
                 throw ServiceException.invalid(
                         "log '" + batch.log() + "' occurs twice; put all its records into one batch");
             }
-            bytes += batch.sizeBytes() + Command.ITEM_OVERHEAD_BYTES + Command.CONDITION_BYTES;
+            bytes += batch.sizeBytes()
+                    + Command.ITEM_OVERHEAD_BYTES
+                    + Command.CONDITION_BYTES
+                    + (batch.hasKeys() ? KeyChecks.MAX_BYTES : 0);
         }
         if (bytes > limits.entryBytes()) {
             throw ServiceException.tooLarge(
@@ -235,23 +299,21 @@ public final class AppendOperations {
     }
 
     /**
-     * Finds the logs of the batches of one request, and checks the batches. Blocks while the request is ahead of a quota, or if this
+     * Finds the logs of the batches of one request. Blocks while the request is ahead of a quota, or if this
      * node must ask the leader whether a log exists.
      */
-    private List<AppendItem> admit(CallContext call, List<NewBatch> batches) throws ServiceException {
+    private List<Quotas.Use> admit(CallContext call, List<NewBatch> batches) throws ServiceException {
         List<Quotas.Use> uses = new ArrayList<>(batches.size());
-        List<AppendItem> items = new ArrayList<>(batches.size());
         for (NewBatch batch : batches) {
             uses.add(use(batch, lookup.atLeader(call, batch.log(), Command.ANY_LOG)));
         }
         quotas.admit(call, uses);
-        for (int i = 0; i < batches.size(); i++) {
-            items.add(item(batches.get(i), uses.get(i).log(), uses.get(i).policy()));
-        }
-        return items;
+        return uses;
     }
 
-    private AppendItem item(NewBatch batch, LogInfo log, LogPolicy policy) throws ServiceException {
+    private AppendItem item(CallContext call, NewBatch batch, Quotas.Use use) throws ServiceException {
+        LogInfo log = use.log();
+        LogPolicy policy = use.policy();
         NewBatch.Transcoder transcoder = batch.transcoder();
         NewBatch.Transcoded plain = transcoder == null
                 ? new NewBatch.Transcoded(batch.records(), batch.crc32c(), false)
@@ -290,7 +352,8 @@ public final class AppendOperations {
                 condition(batch),
                 batch.writerEpoch(),
                 producer != null && producer.transactional(),
-                replica.stateVersion() >= LogIndex.FILES_VERSION ? times : RecordTimes.UNKNOWN);
+                replica.stateVersion() >= LogIndex.FILES_VERSION ? times : RecordTimes.UNKNOWN,
+                keys.checks(call, batch, plain.records(), log, policy));
     }
 
     private ByteBuffer stored(NewBatch batch, NewBatch.Transcoded plain, LogPolicy policy) {
@@ -330,7 +393,10 @@ public final class AppendOperations {
                 : Command.ANY_OFFSET;
     }
 
-    private void count(NewBatch appended) {
+    private void count(NewBatch appended, AppendReceipt receipt) {
+        if (receipt.duplicate() && appended.keys().idempotencyKey() != null) {
+            return;
+        }
         metrics.appendedRecords.inc(appended.count());
         metrics.appendedBytes.inc(appended.sizeBytes());
     }

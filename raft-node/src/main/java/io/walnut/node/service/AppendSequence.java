@@ -39,6 +39,13 @@ public final class AppendSequence {
     @SuppressWarnings("FutureReturnValueIgnored") // the inner future is returned
     public CompletableFuture<AppendReceipt> append(NewBatch batch) throws ServiceException {
         call.authorize(ServiceOperation.APPEND, batch.log());
+        if (batch.hasKeys()) { // it may be submitted twice, and would then lose its place
+            admitted.run();
+            lastWasDeferred = false;
+            return CompletableFuture.failedFuture(
+                    ServiceException.invalid(
+                            "a stream cannot have a batch with an idempotency key or a condition on a key; append it with a call of its own"));
+        }
         Quotas.Use quick = deferred.isDone() ? appends.useIfQuick(batch) : null;
         lastWasDeferred = quick == null;
         if (quick != null) {

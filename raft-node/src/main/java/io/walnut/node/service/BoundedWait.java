@@ -42,6 +42,11 @@ final class BoundedWait {
         Object _ = await(call, barrier, timeoutNanos, Code.UNAVAILABLE, "no majority answered in time");
     }
 
+    /** Returns when to stop waiting for the index of keys. Leaves half of the caller's time for what follows. */
+    long lookupDeadlineNanos(CallContext call) {
+        return System.nanoTime() + Math.min(timeoutNanos, call.remainingNanos() / 2);
+    }
+
     private static <T> T await(
             CallContext call, CompletableFuture<T> future, long limitNanos, Code late, String message)
             throws ServiceException {

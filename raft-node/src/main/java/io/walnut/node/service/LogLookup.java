@@ -1,9 +1,11 @@
 package io.walnut.node.service;
 
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -117,6 +119,21 @@ final class LogLookup {
         }
         checkWithin(log, offset);
         return log;
+    }
+
+    /** Returns the newest record of a key in a compacted log. */
+    Optional<RecordPage.Run> newestRecord(CallContext call, String name, ByteBuffer key, Consistency consistency)
+            throws ServiceException {
+        LogInfo log = find(call, name, Command.ANY_LOG, consistency);
+        if (!replica.policy(log.id()).compactByKey() && consistency == Consistency.COMMITTED) {
+            catchUp(call, "does not know that log '" + name + "' is compacted");
+        }
+        KeyLookups.requireCompacted(log, replica.policy(log.id()));
+        Optional<RecordPage.Run> record = replica.newestRecord(log, key, wait.lookupDeadlineNanos(call));
+        if (replica.find(log.id()).isEmpty()) {
+            throw ServiceException.deleted(name);
+        }
+        return record;
     }
 
     /** Throws unless a read can begin at the offset. */

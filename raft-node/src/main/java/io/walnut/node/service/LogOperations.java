@@ -235,13 +235,17 @@ public final class LogOperations {
         return wait.forChange(call, leader.change(command));
     }
 
-    /** Switches to the version of the state that the settings need. A lag of 0 needs none, because an older state has no other. */
+    /** Switches to the version of the state that the settings need. A value of 0 needs none, because an older state has no other. */
     private Map<Setting, Long> supported(Map<Setting, Long> settings) throws ServiceException {
         Map<Setting, Long> kept = new HashMap<>(settings);
-        if (settings.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, 0L) != 0) {
-            leader.requireStateVersion(LogIndex.VERSION);
-        } else if (replica.stateVersion() < LogIndex.VERSION) {
-            kept.remove(Setting.MIN_COMPACTION_LAG_MS);
+        for (var setting : settings.entrySet()) {
+            if (setting.getKey().stateVersion() == LogIndex.VERSION) {
+                if (setting.getValue() != 0) {
+                    leader.requireStateVersion(LogIndex.VERSION);
+                } else if (replica.stateVersion() < LogIndex.VERSION) {
+                    kept.remove(setting.getKey());
+                }
+            }
         }
         return kept;
     }

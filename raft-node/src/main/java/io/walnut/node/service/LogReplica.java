@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
@@ -12,6 +13,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.gaps.Compaction;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -55,6 +57,18 @@ public interface LogReplica {
      * @throws ServiceException if the log was deleted meanwhile, or the offset was trimmed or cannot be read
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
+
+    /** See {@link KeyIndex#newest}. */
+    Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
+
+    /** See {@link KeyIndex#mayHaveUnstableRecord}. */
+    boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
+
+    /** See {@link LogIndex#keyWriteCount}. */
+    long keyWriteCount();
+
+    /** See {@link LogIndex#idempotencyLog}. */
+    Optional<LogInfo> idempotencyLog();
 
     /** Returns the cursors of a log, sorted by name. */
     Map<String, CursorState> cursors(String name);

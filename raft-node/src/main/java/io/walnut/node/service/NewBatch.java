@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.LogPolicy;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
@@ -28,7 +29,8 @@ public record NewBatch(
         OptionalLong expectedOffset,
         long writerEpoch,
         String traceparent,
-        @Nullable Transcoder transcoder) {
+        @Nullable Transcoder transcoder,
+        Keys keys) {
 
     /** Creates a batch in Walnut's own encoding. */
     public NewBatch(
@@ -40,7 +42,28 @@ public record NewBatch(
             OptionalLong expectedOffset,
             long writerEpoch,
             String traceparent) {
-        this(log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, null);
+        this(log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, null, Keys.NONE);
+    }
+
+    /**
+     * The keys that decide whether a batch is appended.
+     *
+     * @param idempotencyKey if the log has seen it within its window, the batch is not appended again
+     * @param conditionKey the newest record of this key must be at {@code keyOffset}
+     * @param keyOffset an offset, or {@link KeyChecks#ABSENT}
+     */
+    public record Keys(
+            @Nullable String idempotencyKey, @Nullable ByteBuffer conditionKey, long keyOffset) {
+        public static final Keys NONE = new Keys(null, null, KeyChecks.ABSENT);
+    }
+
+    public NewBatch withKeys(Keys newKeys) {
+        return new NewBatch(
+                log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, transcoder, newKeys);
+    }
+
+    boolean hasKeys() {
+        return keys.idempotencyKey != null || keys.conditionKey != null;
     }
 
     /** Converts a batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */

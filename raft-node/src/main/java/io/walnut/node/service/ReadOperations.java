@@ -6,9 +6,11 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and tails logs, up to their {@linkplain #stableOffset stable offsets} unless the caller gives another end. Any member serves
@@ -67,6 +69,31 @@ public final class ReadOperations {
         } finally {
             metrics.tails.decrement();
         }
+    }
+
+    /** Returns the newest record of a key in a compacted log, as a run of its own. Empty if there is none, or if it deletes the key. */
+    public Optional<RecordPage.Run> get(
+            CallContext call,
+            String name,
+            ByteBuffer key,
+            Consistency consistency,
+            ReadSpec.@Nullable MinFreshness freshness)
+            throws ServiceException {
+        return calls.run(call, ServiceOperation.READ, name, () -> {
+            if (freshness != null) {
+                lookup.require(call, freshness);
+            }
+            if (!quotas.awaitRead(call)) {
+                throw quotas.refuseRead();
+            }
+            Optional<RecordPage.Run> record = lookup.newestRecord(call, name, key, consistency);
+            record.ifPresent(found -> {
+                quotas.chargeRead(call, found.bytes().remaining(), false);
+                metrics.readBytes.inc(found.bytes().remaining());
+                metrics.readRecords.inc();
+            });
+            return record;
+        });
     }
 
     /** Returns a log for {@link #fetch}. Counts as one request, which includes the fetch. */

@@ -46,6 +46,8 @@ public abstract sealed class ServiceException extends Exception {
         OFFSET_MISMATCH,
         CURSOR_MOVED,
         CURSOR_LEASED,
+        KEY_MISMATCH,
+        IDEMPOTENCY_CONFLICT,
         UNAUTHENTICATED,
         PERMISSION_DENIED,
         REFUSED,
@@ -168,6 +170,9 @@ public abstract sealed class ServiceException extends Exception {
         public final long endOffset;
         /** For {@link Code#CURSOR_MOVED}. */
         public final long cursorOffset;
+
+        /** For {@link Code#KEY_MISMATCH}: the offset of the key, or -1 if it is absent. */
+        public final long keyOffset;
         /** For {@link Code#FENCED} and {@link Code#OFFSET_MISMATCH}. */
         public final long currentEpoch;
 
@@ -184,6 +189,7 @@ public abstract sealed class ServiceException extends Exception {
             this.startOffset = rejection.startOffset();
             this.endOffset = rejection.endOffset();
             this.cursorOffset = rejection.reason() == Result.Reason.CURSOR_MOVED ? rejection.expected() : 0;
+            this.keyOffset = rejection.reason() == Result.Reason.KEY_MISMATCH ? rejection.expected() : 0;
             this.currentEpoch = rejection.reason() == Result.Reason.FENCED ? rejection.expected() : writerEpoch;
         }
     }
@@ -335,7 +341,9 @@ public abstract sealed class ServiceException extends Exception {
             case LOG_SEALED -> "; append to another log";
             case OUT_OF_SEQUENCE -> "; append through a new appender";
             case OFFSET_MISMATCH -> "; read what has been appended since, and try again";
-            case SERIES_CHANGED -> "; try again";
+            case SERIES_CHANGED, STALE_LOOKUP, TOO_MANY_KEYS -> "; try again";
+            case KEY_MISMATCH -> "; get the key, and try again";
+            case IDEMPOTENCY_CONFLICT -> "; repeat the first request unchanged, or use a new key";
             case UNKNOWN_TRANSACTION -> "; start a new producer";
             case CURSOR_MOVED -> "; continue from where it is";
             case CURSOR_LEASED -> "; try again when the lease is over, or let its owner end it";
@@ -349,7 +357,8 @@ public abstract sealed class ServiceException extends Exception {
                     TOO_MANY_CURSORS,
                     TRANSACTION_STATE,
                     TRANSACTION_LIMIT,
-                    SETTINGS_CONFLICT, TOO_MANY_PRODUCERS -> "";
+                    SETTINGS_CONFLICT,
+                    TOO_MANY_PRODUCERS -> "";
         };
     }
 
@@ -363,9 +372,13 @@ public abstract sealed class ServiceException extends Exception {
             case CURSOR_MOVED -> Code.CURSOR_MOVED;
             case CURSOR_LEASED -> Code.CURSOR_LEASED;
             // ABORTED is never the reason: another batch of the same call was refused.
-            case INVALID_NAME, MALFORMED, ABORTED, TOO_MANY_CURSORS, SETTINGS_CONFLICT, TOO_MANY_PRODUCERS -> Code.INVALID_ARGUMENT;
+            case INVALID_NAME, MALFORMED, ABORTED, TOO_MANY_CURSORS, SETTINGS_CONFLICT, TOO_MANY_PRODUCERS ->
+                Code.INVALID_ARGUMENT;
             case OUT_OF_SEQUENCE -> Code.OUT_OF_SEQUENCE;
             case FENCED -> Code.FENCED;
+            case KEY_MISMATCH -> Code.KEY_MISMATCH;
+            case IDEMPOTENCY_CONFLICT -> Code.IDEMPOTENCY_CONFLICT;
+            case STALE_LOOKUP, TOO_MANY_KEYS -> Code.OVERLOADED;
             case SERIES_CHANGED -> Code.UNAVAILABLE;
             case UNKNOWN_TRANSACTION, TRANSACTION_STATE, TRANSACTION_LIMIT -> Code.REFUSED;
         };

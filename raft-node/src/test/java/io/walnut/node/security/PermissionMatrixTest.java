@@ -76,6 +76,7 @@ class PermissionMatrixTest {
             CommitCursor         | consume  | log: '%s'
             LeaseCursor          | consume  | log: '%s'
             FindOffset           | read     | log: '%s'
+            Get                  | read     | log: '%s'
             Read                 | read     | log: '%s'
             Tail                 | read     | log: '%s'
             ListLogs             | some     | prefix: '%s'

@@ -24,6 +24,7 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -458,5 +459,25 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     @Override
     public synchronized long appliedIndex() {
         return applied;
+    }
+
+    @Override
+    public Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public long keyWriteCount() {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public Optional<LogInfo> idempotencyLog() {
+        throw new UnsupportedOperationException();
     }
 }

@@ -53,7 +53,7 @@ final class ServedMember implements AutoCloseable {
         group = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new GroupReplica(group, options.nodeId());
+        replica = new GroupReplica(group, options.nodeId(), config.dataDir().resolve("keys"));
         leader = new GroupLeader(group, replica, config, metrics);
         service = new NodeService(
                 replica,
@@ -118,6 +118,7 @@ final class ServedMember implements AutoCloseable {
     public void close() throws IOException {
         service.close();
         leader.close();
+        replica.close();
         group.close();
     }
 }

@@ -12,8 +12,10 @@ import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.Result.Rejection;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.atomic.AtomicLong;
@@ -31,6 +33,7 @@ final class BatchCommands {
     private final NeededLsns needed;
     private final CursorCommands cursors;
     private final TransactionTable transactions;
+    private final KeyState keys;
     private final AtomicLong batchesInHeap;
 
     BatchCommands(
@@ -38,7 +41,9 @@ final class BatchCommands {
             NeededLsns needed,
             CursorCommands cursors,
             TransactionTable transactions,
+            KeyState keys,
             AtomicLong batchesInHeap) {
+        this.keys = keys;
         this.transactions = transactions;
         this.batchesInHeap = batchesInHeap;
         this.byId = byId;
@@ -47,17 +52,19 @@ final class BatchCommands {
     }
 
     Result append(long lsn, Append append, long timestampMs) {
-        Result refused = append.allOrNone() ? refuseAll(append.items()) : null;
-        return refused != null ? refused : append(lsn, append.items(), timestampMs);
+        Map<Long, AppendOutcome> byKeys = append.allOrNone() ? checkKeys(append.items(), timestampMs) : null;
+        Result refused = byKeys != null ? refuseAll(append.items(), byKeys) : null;
+        return refused != null ? refused : append(lsn, append.items(), timestampMs, byKeys);
     }
 
     Result transaction(long lsn, Transaction transaction, long timestampMs) {
-        Result refused = refuseAll(transaction.items());
+        Map<Long, AppendOutcome> byKeys = checkKeys(transaction.items(), timestampMs);
+        Result refused = refuseAll(transaction.items(), byKeys);
         if (refused != null) {
             return refused;
         }
         long repeated = transaction.items().stream().filter(this::isRepeated).count();
-        if (repeated > 0 && repeated < transaction.items().size()) {
+        if (repeated > 0 && repeated + byKeys.size() < transaction.items().size()) {
             return LogIndex.rejected(
                     Reason.MALFORMED,
                     repeated + " of " + transaction.items().size()
@@ -69,14 +76,29 @@ final class BatchCommands {
                 return refused;
             }
         }
-        return append(lsn, transaction.items(), timestampMs);
+        return append(lsn, transaction.items(), timestampMs, byKeys);
+    }
+
+    /** Returns, by the id of its log, the outcome of each batch of an atomic append that is not appended because of its keys. */
+    private Map<Long, AppendOutcome> checkKeys(List<AppendItem> items, long timestampMs) {
+        Map<Long, AppendOutcome> outcomes = new HashMap<>();
+        for (AppendItem item : items) {
+            LogState log = byId.get(item.logId());
+            AppendOutcome outcome = log == null ? null : keys.check(log, item, timestampMs);
+            if (outcome != null) {
+                outcomes.put(item.logId(), outcome);
+            }
+        }
+        return outcomes;
     }
 
     private boolean isRepeated(AppendItem item) {
         return Objects.requireNonNull(byId.get(item.logId())).check(item) instanceof Appended;
     }
 
-    private Result append(long lsn, List<AppendItem> items, long timestampMs) {
+    /** @param byKeys from {@link #checkKeys}, so that no batch of an atomic append can change the outcome of another; otherwise null */
+    private Result append(
+            long lsn, List<AppendItem> items, long timestampMs, @Nullable Map<Long, AppendOutcome> byKeys) {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
@@ -88,6 +110,11 @@ final class BatchCommands {
             NotAppended stale = transactions.refuse(item);
             if (stale != null) {
                 outcomes.add(stale);
+                continue;
+            }
+            AppendOutcome skipped = byKeys != null ? byKeys.get(log.id) : keys.check(log, item, timestampMs);
+            if (skipped != null) {
+                outcomes.add(skipped);
                 continue;
             }
             if (item.producerId() != 0 && log.unpack()) {
@@ -106,6 +133,7 @@ final class BatchCommands {
             }
             if (outcome instanceof Appended appended && !appended.duplicate()) {
                 batchesInHeap.incrementAndGet();
+                keys.appended(log, item, appended);
                 if (!hadBatches) {
                     needed.update(log);
                 }
@@ -118,7 +146,7 @@ final class BatchCommands {
     /**
      * Returns the result of an all-or-none append if one of its items is refused, otherwise null. Duplicates are not refused.
      */
-    private @Nullable Result refuseAll(List<AppendItem> items) {
+    private @Nullable Result refuseAll(List<AppendItem> items, Map<Long, AppendOutcome> byKeys) {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
         var seen = new HashSet<Long>();
         boolean refused = false;
@@ -129,7 +157,8 @@ final class BatchCommands {
             }
             LogState log = byId.get(item.logId());
             NotAppended stale = transactions.refuse(item);
-            AppendOutcome known = log == null ? noLog(item) : stale != null ? stale : log.check(item);
+            AppendOutcome known =
+                    log == null ? noLog(item) : stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item));
             refused |= known instanceof NotAppended;
             outcomes.add(known != null || log == null ? known : log.abandoned());
         }

@@ -57,7 +57,11 @@ public final class BatchReader {
     private static AppendItem copy(AppendItem item) {
         ByteBuffer copy = ByteBuffer.allocate(item.bytes().remaining());
         copy.put(item.bytes().duplicate()).flip();
-        return item.with(copy.asReadOnlyBuffer(), item.transactional(), item.recordTimes());
+        return item.with(
+                copy.asReadOnlyBuffer(),
+                item.transactional(),
+                item.recordTimes(),
+                item.keys().withoutFingerprints());
     }
 
     private List<AppendItem> items(long lsn) throws IOException {

@@ -102,7 +102,8 @@ public sealed interface Command {
             long expectedOffset,
             long writerEpoch,
             boolean transactional,
-            RecordTimes recordTimes) {
+            RecordTimes recordTimes,
+            KeyChecks keys) {
         /** Creates an item that is not transactional, and whose record times are unknown. */
         public AppendItem(
                 long logId,
@@ -125,7 +126,8 @@ public sealed interface Command {
                     expectedOffset,
                     writerEpoch,
                     false,
-                    RecordTimes.UNKNOWN);
+                    RecordTimes.UNKNOWN,
+                    KeyChecks.NONE);
         }
 
         /** Creates an item without conditions. */
@@ -155,14 +157,18 @@ public sealed interface Command {
 
         /** Returns this item as a part of the open transaction of its producer. */
         public AppendItem inTransaction() {
-            return with(bytes, true, recordTimes);
+            return with(bytes, true, recordTimes, keys);
         }
 
         public AppendItem withRecordTimes(RecordTimes times) {
-            return with(bytes, transactional, times);
+            return with(bytes, transactional, times, keys);
         }
 
-        AppendItem with(ByteBuffer batch, boolean inTransaction, RecordTimes times) {
+        public AppendItem withKeys(KeyChecks checks) {
+            return with(bytes, transactional, recordTimes, checks);
+        }
+
+        AppendItem with(ByteBuffer batch, boolean inTransaction, RecordTimes times, KeyChecks checks) {
             return new AppendItem(
                     logId,
                     producerId,
@@ -174,13 +180,14 @@ public sealed interface Command {
                     expectedOffset,
                     writerEpoch,
                     inTransaction,
-                    times);
+                    times,
+                    checks);
         }
 
         /** Returns whether one of the items needs the encoding with flags, and therefore version 3 of the state. */
         static boolean needFlags(List<AppendItem> items) {
             for (AppendItem item : items) {
-                if (item.transactional || item.recordTimes.flags() != 0) {
+                if (item.transactional || item.recordTimes.flags() != 0 || !item.keys.isEmpty()) {
                     return true;
                 }
             }

@@ -91,6 +91,7 @@ final class CommandCodec {
     // The flags of an item, above those of its record times.
     static final int TRANSACTIONAL = 4;
     static final int CONDITIONAL = 8;
+    static final int KEYS = 16;
 
     /** What precedes each item of a command. */
     enum ItemPrefix {
@@ -355,6 +356,7 @@ final class CommandCodec {
             bytes += (long) Command.ITEM_OVERHEAD_BYTES + item.bytes().remaining();
             if (prefix == ItemPrefix.FLAGS) {
                 bytes += item.recordTimes().storesHighest() ? Command.FLAGS_BYTES : 1;
+                bytes += item.keys().sizeBytes();
             }
             if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
                 bytes += Command.CONDITION_BYTES;
@@ -369,9 +371,13 @@ final class CommandCodec {
                 RecordTimes times = item.recordTimes();
                 target.put((byte) (times.flags()
                         | (item.transactional() ? TRANSACTIONAL : 0)
-                        | (item.hasConditions() ? CONDITIONAL : 0)));
+                        | (item.hasConditions() ? CONDITIONAL : 0)
+                        | (item.keys().isEmpty() ? 0 : KEYS)));
                 if (times.storesHighest()) {
                     target.putLong(times.highestMs());
+                }
+                if (!item.keys().isEmpty()) {
+                    item.keys().writeTo(target);
                 }
             }
             if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {

@@ -302,9 +302,10 @@ final class CommandDecoder {
             int flags = switch (prefix) {
                 case NONE -> 0;
                 case CONDITION -> CommandCodec.CONDITIONAL;
-                case FLAGS -> within("the flags byte of an item", bytes.u8(), 0, 2L * CommandCodec.CONDITIONAL - 1);
+                case FLAGS -> within("the flags byte of an item", bytes.u8(), 0, 2L * CommandCodec.KEYS - 1);
             };
             RecordTimes times = RecordTimes.of(flags, (flags & RecordTimes.OWN) != 0 ? bytes.i64() : 0);
+            KeyChecks keys = (flags & CommandCodec.KEYS) != 0 ? KeyChecks.read(bytes) : KeyChecks.NONE;
             boolean conditions = (flags & CommandCodec.CONDITIONAL) != 0;
             long expectedOffset = conditions ? bytes.i64() : Command.ANY_OFFSET;
             long writerEpoch = conditions ? bytes.i64() : Command.NO_EPOCH;
@@ -319,7 +320,8 @@ final class CommandDecoder {
                     expectedOffset,
                     writerEpoch,
                     (flags & CommandCodec.TRANSACTIONAL) != 0,
-                    times);
+                    times,
+                    keys);
             if (item.count() < 1
                     || item.sequence() < 0
                     || (expectedOffset < Command.ANY_OFFSET && item.producerId() == 0)

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | rewinds | files | layers | entries i32 | entry ...
- *  | from version 4: ids v | transactional id ... | packs | crc32c u32 over all before
+ *  | from version 4: ids v | transactional id ... | packs | length v | {@link KeyState} | crc32c u32 over all before
  *
  *  rewinds   count i32 | (from i64 | to i64) ...
  *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
- *            | if attributes are flagged: compaction lag ms v | attributes u16 + UTF-8
+ *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
  *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ...
  *  packs     barred term v | barred number v | count v
@@ -122,7 +122,8 @@ final class Image {
             Header header,
             Entries entries,
             List<TransactionInfo> transactions,
-            PackTable.Saved packs)
+            PackTable.Saved packs,
+            byte[] keys)
             throws IOException {
         int version = header.version() + 1;
         CRC32C crc = new CRC32C();
@@ -161,6 +162,8 @@ final class Image {
         if (version > 3) {
             writeTransactions(out, transactions);
             writePacks(out, packs);
+            putVarint(out, keys.length);
+            out.write(keys);
         }
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());
@@ -197,8 +200,9 @@ final class Image {
                 || !details.cursors().isEmpty();
         boolean policy =
                 !log.policy().equals(LogPolicy.NONE) || !log.compaction().equals(Compaction.NONE);
-        boolean attributes =
-                log.policy().minCompactionLagMs() != 0 || !log.attributes().isEmpty();
+        boolean attributes = log.policy().minCompactionLagMs() != 0
+                || log.policy().idempotencyWindowMs() != 0
+                || !log.attributes().isEmpty();
         List<OpenTransaction> transactions = log.openTransactions();
         boolean archive = log.policy().archives() || !log.archived().isEmpty();
         putVarint(out, info.id());
@@ -244,6 +248,7 @@ final class Image {
         }
         if (attributes) {
             putVarint(out, log.policy().minCompactionLagMs());
+            putVarint(out, log.policy().idempotencyWindowMs());
             putText(out, log.attributes());
         }
         if (!transactions.isEmpty()) {

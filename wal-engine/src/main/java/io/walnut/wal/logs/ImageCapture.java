@@ -28,6 +28,7 @@ public final class ImageCapture implements AutoCloseable {
     private final long neededLsn;
     private final List<TransactionInfo> transactions;
     private final PackTable.Saved packs;
+    private final byte[] keys;
 
     // Guarded by this.
     private final NavigableMap<Long, LogState> preserved = new TreeMap<>();
@@ -45,7 +46,8 @@ public final class ImageCapture implements AutoCloseable {
             ImageLayers.Plan plan,
             long neededLsn,
             List<TransactionInfo> transactions,
-            PackTable.Saved packs) {
+            PackTable.Saved packs,
+            byte[] keys) {
         this.byId = byId;
         this.header = header;
         this.files = files;
@@ -54,6 +56,7 @@ public final class ImageCapture implements AutoCloseable {
         this.neededLsn = neededLsn;
         this.transactions = transactions;
         this.packs = packs;
+        this.keys = keys;
     }
 
     /** Returns an LSN below which the captured state needs no record, or {@link LogIndex#NEEDS_NONE}. */
@@ -82,7 +85,7 @@ public final class ImageCapture implements AutoCloseable {
         Image.Header whole = header.withLayers(layers());
         Image.Entries entries = plan.added() == null ? entries(new LogIds()) : Image.Entries.NONE;
         try {
-            byId.layers.imageWritten(Image.write(target, whole, entries, transactions, packs));
+            byId.layers.imageWritten(Image.write(target, whole, entries, transactions, packs, keys));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }

@@ -41,7 +41,11 @@ final class ImageReader {
 
     /** Reads an image and passes on its logs and transactional ids one by one. They are valid only if this method returns normally. */
     static Header read(
-            InputStream source, Consumer<TransactionInfo> transactions, Consumer<PackTable.Saved> packs, Taker logs)
+            InputStream source,
+            Consumer<TransactionInfo> transactions,
+            Consumer<PackTable.Saved> packs,
+            KeyState keys,
+            Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
         try {
@@ -63,6 +67,7 @@ final class ImageReader {
             }
             if (version > 3) {
                 packs.accept(readPacks(in));
+                keys.restore(readKeys(in));
             }
             int computed = in.checksum();
             int stored = in.i32();
@@ -206,7 +211,7 @@ final class ImageReader {
         long start = in.varint();
         long end = in.varint();
         int flags = in.u8();
-        if (LogName.problem(name).isPresent()
+        if ((LogName.problem(name).isPresent() && !name.equals(IdempotencyKeys.LOG_NAME))
                 || start < 0
                 || end < start
                 || flags
@@ -243,7 +248,13 @@ final class ImageReader {
         }
         if ((flags & Image.ATTRIBUTES) != 0) {
             log.restorePolicy(
-                    log.policy().with(Map.of(LogPolicy.Setting.MIN_COMPACTION_LAG_MS, in.varint())), log.compaction());
+                    log.policy()
+                            .with(Map.of(
+                                    LogPolicy.Setting.MIN_COMPACTION_LAG_MS,
+                                    in.varint(),
+                                    LogPolicy.Setting.IDEMPOTENCY_WINDOW_MS,
+                                    in.varint())),
+                    log.compaction());
             log.setAttributes(new String(in.text(), StandardCharsets.UTF_8));
         }
         for (long left = (flags & Image.TRANSACTIONS) != 0 ? in.varint() : 0; left != 0; left--) {
@@ -282,6 +293,14 @@ final class ImageReader {
         } catch (IllegalArgumentException e) {
             throw new MalformedException("image: log " + log.id + ": " + e.getMessage());
         }
+    }
+
+    private static byte[] readKeys(ImageInput in) throws IOException, MalformedException {
+        long length = in.varint();
+        if (length < 0 || length > KeyState.MAX_IMAGE_BYTES) {
+            throw new MalformedException("image: the state of keys has " + length + " bytes");
+        }
+        return in.array((int) length);
     }
 
     private static PackTable.Saved readPacks(ImageInput in) throws IOException, MalformedException {

@@ -62,7 +62,8 @@ public final class LogIndex {
     private final CursorCommands cursors = new CursorCommands(byId);
     private final AtomicLong batchesInHeap = new AtomicLong();
     final TransactionTable transactions = new TransactionTable(this);
-    private final BatchCommands batches = new BatchCommands(byId, needed, cursors, transactions, batchesInHeap);
+    private final KeyState keys = new KeyState(this);
+    private final BatchCommands batches = new BatchCommands(byId, needed, cursors, transactions, keys, batchesInHeap);
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
@@ -190,7 +191,10 @@ public final class LogIndex {
                 case Configure configure -> configure(configure);
                 case Command.CreateSeries create -> series.create(create);
                 case Command.GrowSeries grow -> series.grow(grow);
-                case Command.ConfigureSeries configure -> series.configure(configure);
+                case Command.ConfigureSeries configure -> {
+                    keys.configured(configure.changes());
+                    yield series.configure(configure);
+                }
                 case Command.DeleteSeries delete -> series.delete(delete.series());
                 case Command.InitTransactions init -> transactions.init(init, advanceTime(init.timestampMs()));
                 case Command.JoinTransaction join -> transactions.join(join, advanceTime(join.timestampMs()));
@@ -259,6 +263,13 @@ public final class LogIndex {
         return new LogState(nextLogId++, LogsByName.bytes(name), advanceTime(timestampMs));
     }
 
+    /** Creates a log that is found only by the returned id. */
+    long createInternalLog(String name) {
+        LogState log = new LogState(nextLogId++, LogsByName.bytes(name), lastTimestampMs);
+        byId.create(log);
+        return log.id;
+    }
+
     void publish(LogState log) {
         byId.create(log);
         byName.put(log);
@@ -274,6 +285,7 @@ public final class LogIndex {
                     .orElseGet(() -> create(
                             configure.timestampMs(), configure.name(), log -> log.configure(configure.changes())));
         }
+        keys.configured(configure.changes());
         return withLog(
                 configure.name(),
                 configure.logId(),
@@ -748,6 +760,25 @@ public final class LogIndex {
         return transactions.expiry(nowMs, idleMs, idsPerCommand);
     }
 
+    /** Returns a number that rises after each append to a compacted log, for {@link KeyChecks.Condition}. */
+    public long keyWriteCount() {
+        return keys.writes.count();
+    }
+
+    /** Returns the internal log that holds a {@link FirstAppend} for each idempotency key. Empty while these keys are few. */
+    public Optional<LogInfo> idempotencyLog() {
+        long logId = keys.idempotency.logId();
+        return logId == 0 ? Optional.empty() : describe(logId);
+    }
+
+    /**
+     * Returns up to {@code limit} first appends, which must become the records of {@link #idempotencyLog} from its end offset on. Empty
+     * while few are due. New idempotency keys are refused if too many are due.
+     */
+    public List<FirstAppend> firstAppendsToStore(long endOffset, int limit) {
+        return keys.idempotency.toStore(endOffset, limit);
+    }
+
     /** Returns the ids of all logs, in ascending order. */
     public List<Long> ids() {
         List<Long> ids = new ArrayList<>();
@@ -908,8 +939,8 @@ public final class LogIndex {
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
         ImageLayers.Plan plan = version >= FILES_VERSION ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
-        var capture =
-                new ImageCapture(byId, header, pinned, plan, neededLsn(), transactions.all(), archive.table.save());
+        var capture = new ImageCapture(
+                byId, header, pinned, plan, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
         byId.captures.add(capture);
         return capture;
     }
@@ -931,8 +962,8 @@ public final class LogIndex {
     public static LogIndex load(InputStream source) throws IOException, MalformedException {
         LogIndex index = new LogIndex();
         var inImage = new LogIds();
-        Image.Header header =
-                ImageReader.read(source, index.transactions::put, index.archive.table::restore, (id, log) -> {
+        Image.Header header = ImageReader.read(
+                source, index.transactions::put, index.archive.table::restore, index.keys, (id, log) -> {
                     inImage.add(id);
                     index.restore(log);
                 });
@@ -958,7 +989,9 @@ public final class LogIndex {
         }
         long _ = log.moveToFiles(files.endLsn); // a layer may be older than the newest files of batches
         byId.put(log);
-        byName.put(log);
+        if (!log.name().equals(IdempotencyKeys.LOG_NAME)) {
+            byName.put(log);
+        }
         needed.update(log);
         batchesInHeap.addAndGet(log.batchesInHeap());
         nextLsn = Math.max(nextLsn, log.hasBatchesInHeap() ? log.lastLsn() + 1 : 0);

@@ -11,6 +11,7 @@ import java.util.Map;
  * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
  * @param keepLocalMs age above which batches are archived
  * @param keepLocalBytes total length of the local batches above which the oldest ones are archived
+ * @param idempotencyWindowMs how long the index recognises a new idempotency key; 0 for the default
  */
 public record LogPolicy(
         boolean compactByKey,
@@ -21,7 +22,8 @@ public record LogPolicy(
         long maxAppendsPerSecond,
         long minCompactionLagMs,
         long keepLocalMs,
-        long keepLocalBytes) {
+        long keepLocalBytes,
+        long idempotencyWindowMs) {
     public static final LogPolicy NONE = new LogPolicy(false, 0, 0, 0, 0, 0);
 
     /** Creates a policy without a compaction lag, for a log that is not archived. */
@@ -32,7 +34,7 @@ public record LogPolicy(
             long maxRecordBytes,
             long maxBytesPerSecond,
             long maxAppendsPerSecond) {
-        this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0, 0, 0);
+        this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0, 0, 0, 0);
     }
 
     /** Returns whether old batches move to the object store. */
@@ -54,7 +56,8 @@ public record LogPolicy(
         MAX_APPENDS_PER_SECOND(10),
         MIN_COMPACTION_LAG_MS(11),
         KEEP_LOCAL_MS(12),
-        KEEP_LOCAL_BYTES(13);
+        KEEP_LOCAL_BYTES(13),
+        IDEMPOTENCY_WINDOW_MS(14);
 
         final int number;
 
@@ -87,6 +90,7 @@ public record LogPolicy(
                 changes.getOrDefault(Setting.MAX_APPENDS_PER_SECOND, maxAppendsPerSecond),
                 changes.getOrDefault(Setting.MIN_COMPACTION_LAG_MS, minCompactionLagMs),
                 changes.getOrDefault(Setting.KEEP_LOCAL_MS, keepLocalMs),
-                changes.getOrDefault(Setting.KEEP_LOCAL_BYTES, keepLocalBytes));
+                changes.getOrDefault(Setting.KEEP_LOCAL_BYTES, keepLocalBytes),
+                changes.getOrDefault(Setting.IDEMPOTENCY_WINDOW_MS, idempotencyWindowMs));
     }
 }

@@ -325,7 +325,11 @@ final class LogState extends BatchIndex {
                 0);
     }
 
-    private NotAppended notAppended(Reason reason, String message, long expected) {
+    synchronized boolean hasRecord(long offset) {
+        return offset >= startOffset() && compaction().removed().skip(offset) == offset;
+    }
+
+    synchronized NotAppended notAppended(Reason reason, String message, long expected) {
         return new NotAppended(new Rejection(reason, message, startOffset(), endOffset(), expected));
     }
 

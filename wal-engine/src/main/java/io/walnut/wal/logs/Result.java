@@ -78,7 +78,15 @@ public sealed interface Result {
         /** There are too many transactional ids, or the transaction is too large. */
         TRANSACTION_LIMIT(18),
         /** The log would be both compacted by key and archived. */
-        SETTINGS_CONFLICT(19);
+        SETTINGS_CONFLICT(19),
+        /** The newest record of a key does not have the expected offset. */
+        KEY_MISMATCH(20),
+        /** The idempotency key is in use for other records. */
+        IDEMPOTENCY_CONFLICT(21),
+        /** The {@link KeyChecks} may be out of date, and must be looked up again. */
+        STALE_LOOKUP(22),
+        /** Too many idempotency keys are only in the heap. */
+        TOO_MANY_KEYS(23);
 
         private final int code;
 
@@ -102,7 +110,7 @@ public sealed interface Result {
      * @param startOffset start of the log, or 0 if there is no such log
      * @param endOffset end of the log, or 0 if there is no such log
      * @param expected the value that would have been accepted: for OUT_OF_SEQUENCE the sequence, for FENCED the current
-     *     epoch, for OFFSET_MISMATCH the end of the log, for CURSOR_MOVED the offset of the cursor
+     *     epoch, for OFFSET_MISMATCH the end of the log, for CURSOR_MOVED the offset of the cursor, for KEY_MISMATCH that of the key
      */
     record Rejection(Reason reason, String message, long startOffset, long endOffset, long expected) {}
 

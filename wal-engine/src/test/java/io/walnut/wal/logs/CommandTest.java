@@ -1,15 +1,15 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.archive.BatchSummary;
-import io.walnut.wal.logs.archive.PackId;
-import io.walnut.wal.logs.archive.Extent;
-import io.walnut.wal.logs.archive.Pack;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result.Reason;
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
@@ -28,8 +28,8 @@ class CommandTest {
                     new AppendItem(2, 0xABCDEFL, 3, 4, 5, -1, ByteBuffer.wrap(new byte[] {7, 8, 9}))));
     private static final ProducerEpoch PRODUCER = new ProducerEpoch(7, 2);
     private static final LogSeries SERIES = new LogSeries("t", 1, 2);
-    private static final AppendItem TIMED =
-            new AppendItem(1, 7, 2, 0, 1, 3, ByteBuffer.wrap(new byte[] {9}), 4, 5, true, new RecordTimes(6, true));
+    private static final AppendItem TIMED = new AppendItem(
+            1, 7, 2, 0, 1, 3, ByteBuffer.wrap(new byte[] {9}), 4, 5, true, new RecordTimes(6, true), KeyChecks.NONE);
     private static final String ITEM_HEX =
             "0100000000000000 0700000000000000 02000000 0000000000000000 01000000 03000000 01000000 09";
 
@@ -59,16 +59,21 @@ class CommandTest {
             "011f 0500000000000000 0900000000000000 01000000 0700000000000000",
             new Command.ExpireTransactions(5, 9, List.of(7L))));
 
-static {
-var pack = new PackId(5, 6);
-KINDS_FROM_22.put("0120 0500000000000000 0600000000000000 010068 09000000 07000000 01000000"
-+ " 0000000000000001 0000000000000005 0000000000000006 00000000 00000009 00000002 00000003"
-+ " 0000000000000001 0000000000000002 0000000000000003 0000000000000004 0000000000000005"
-+ " 0000000000000006 0000000000000007",
-new Command.Archive(new Pack(pack, "h", 9, 7), List.of(new Extent(1, pack, 0, 9, 2, 3, new BatchSummary(1, 2, 3, 4, 5, 6, 7)))));
-KINDS_FROM_22.put("0121 0100000000000000 0200000000000000 0500000000000000 0600000000000000", new Command.SweepPacks(1, 2, pack));
-KINDS_FROM_22.put("0122 0000000000000000 010068", new Command.AdoptPacks("h"));
-}
+    static {
+        var pack = new PackId(5, 6);
+        KINDS_FROM_22.put(
+                "0120 0500000000000000 0600000000000000 010068 09000000 07000000 01000000"
+                        + " 0000000000000001 0000000000000005 0000000000000006 00000000 00000009 00000002 00000003"
+                        + " 0000000000000001 0000000000000002 0000000000000003 0000000000000004 0000000000000005"
+                        + " 0000000000000006 0000000000000007",
+                new Command.Archive(
+                        new Pack(pack, "h", 9, 7),
+                        List.of(new Extent(1, pack, 0, 9, 2, 3, new BatchSummary(1, 2, 3, 4, 5, 6, 7)))));
+        KINDS_FROM_22.put(
+                "0121 0100000000000000 0200000000000000 0500000000000000 0600000000000000",
+                new Command.SweepPacks(1, 2, pack));
+        KINDS_FROM_22.put("0122 0000000000000000 010068", new Command.AdoptPacks("h"));
+    }
 
     private static final List<Command> ALL = List.of(
             new Command.Create(5, "a/b"),

@@ -263,9 +263,9 @@ class TransactionTableTest {
                         "010001610005000130" // the log, up to its flags
                                 + "0104020001050103" // its batch
                                 + "02" + producer + "010000010001000500" // its producers
-                                + "00000178" // compaction lag and attributes
+                                + "0000000178" // compaction lag, idempotency window and attributes
                                 + "01" + producer + "010001" // its open transactions
                                 + "01000174" + producer + "006401050101" // the transactional ids
-                                + "000000"); // the packs
+                                + "000000" + "00"); // the packs and the keys
     }
 }

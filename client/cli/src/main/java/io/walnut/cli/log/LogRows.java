@@ -28,6 +28,7 @@ public final class LogRows {
         row.put("compact_by_key", details.settings().compactByKey());
         row.put("keep_deletes_ms", orNull(details.settings().keepDeletesMs()));
         row.put("compaction_lag_ms", orNull(details.settings().minCompactionLagMs()));
+        row.put("idempotency_window_ms", orNull(details.settings().idempotencyWindowMs()));
         row.put("compacted_records", details.compactedRecords());
         row.put("compression", details.settings().compression().name().toLowerCase(Locale.ROOT));
         row.put("max_record_bytes", orNull(details.settings().maxRecordBytes()));

@@ -67,6 +67,14 @@ public final class SettingsOptions {
     @Nullable
     Duration compactionLag;
 
+    @Option(
+            names = "--idempotency-window",
+            paramLabel = "TIME",
+            converter = AgeConverter.class,
+            description = "Recognise a repeated idempotency key for this long: 10m, 7d; none for the default of 24h.")
+    @Nullable
+    Duration idempotencyWindow;
+
     @Option(names = "--compression", paramLabel = "CODEC", description = "Compress new batches: none, lz4 or zstd.")
     @Nullable
     Compression compression;
@@ -104,6 +112,7 @@ public final class SettingsOptions {
         settings = compactByKey == null ? settings : settings.withCompactByKey(compactByKey);
         settings = keepDeletes == null ? settings : settings.withKeepDeletes(keepDeletes);
         settings = compactionLag == null ? settings : settings.withMinCompactionLag(compactionLag);
+        settings = idempotencyWindow == null ? settings : settings.withIdempotencyWindow(idempotencyWindow);
         settings = compression == null ? settings : settings.withCompression(compression);
         settings = maxRecordSize == null ? settings : settings.withMaxRecordBytes(maxRecordSize);
         settings = quotaBytes == null ? settings : settings.withMaxBytesPerSecond(quotaBytes);

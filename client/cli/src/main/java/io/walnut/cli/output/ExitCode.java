@@ -51,6 +51,8 @@ public final class ExitCode {
                     ERROR_CODE_OFFSET_BEYOND_END,
                     ERROR_CODE_OFFSET_MISMATCH,
                     ERROR_CODE_CURSOR_MOVED,
+                    ERROR_CODE_KEY_MISMATCH,
+                    ERROR_CODE_IDEMPOTENCY_CONFLICT,
                     ERROR_CODE_CURSOR_LEASED,
                     ERROR_CODE_REFUSED -> CONFLICT;
             case ERROR_CODE_UNAUTHENTICATED, ERROR_CODE_PERMISSION_DENIED -> REFUSED;

@@ -1,6 +1,7 @@
 package io.walnut.node.service.group;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.read.AcceptedLossException;
@@ -20,24 +21,32 @@ import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /** Reads the named logs from this node's member of the Raft group. */
-public final class GroupReplica implements LogReplica {
+public final class GroupReplica implements LogReplica, AutoCloseable {
     private final RaftGroupNode group;
     private final LogView view;
     private final PageReader pages;
     private final String nodeId;
+    private final KeyIndex keys;
 
-    public GroupReplica(RaftGroupNode group, String nodeId) {
+    /** Starts to index keys in a directory. */
+    public GroupReplica(RaftGroupNode group, String nodeId, Path keyDirectory) {
         this.group = group;
         this.view = group.logs();
         this.pages = view.pages();
         this.nodeId = nodeId;
+        this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier);
+        view.addListener(keys.listener());
     }
 
     @Override
@@ -140,6 +149,47 @@ public final class GroupReplica implements LogReplica {
     }
 
     @Override
+    public Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos)
+            throws ServiceException {
+        try {
+            return keys.newest(log.id(), key, deadlineNanos);
+        } catch (IOException e) {
+            throw keysUnreadable(log, e);
+        } catch (TimeoutException e) {
+            throw ServiceException.unavailable("node " + nodeId + " is still indexing the keys of log '" + log.name()
+                    + "': " + e.getMessage() + "; try again later");
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ServiceException.askAnotherNode(nodeId, "is stopping");
+        }
+    }
+
+    @Override
+    public boolean mayHaveUnstableRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException {
+        try {
+            return keys.mayHaveUnstableRecord(log.id(), key, deadlineNanos);
+        } catch (IOException e) {
+            throw keysUnreadable(log, e);
+        }
+    }
+
+    private ServiceException keysUnreadable(LogInfo log, IOException failure) {
+        return ServiceException.of(
+                Code.NODE_FAILED,
+                "node " + nodeId + " cannot read the keys of log '" + log.name() + "': " + failure.getMessage());
+    }
+
+    @Override
+    public long keyWriteCount() {
+        return pages.index().keyWriteCount();
+    }
+
+    @Override
+    public Optional<LogInfo> idempotencyLog() {
+        return pages.index().idempotencyLog();
+    }
+
+    @Override
     public Map<String, CursorState> cursors(String name) {
         return view.cursors(name);
     }
@@ -231,5 +281,11 @@ public final class GroupReplica implements LogReplica {
     @Override
     public void removeListener(LogIndex.Listener listener) {
         view.removeListener(listener);
+    }
+
+    @Override
+    public void close() {
+        view.removeListener(keys.listener());
+        keys.close();
     }
 }

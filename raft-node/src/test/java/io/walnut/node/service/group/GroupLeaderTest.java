@@ -68,7 +68,7 @@ class GroupLeaderTest {
         group = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new GroupReplica(group, "n1");
+        replica = new GroupReplica(group, "n1", directory.resolve("keys"));
         leader = new GroupLeader(group, replica, config, new NodeMetrics());
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
         while (!group.isReadyLeader()) {
@@ -80,7 +80,7 @@ class GroupLeaderTest {
     @AfterEach
     void stop() throws Exception {
         leader.close();
-        group.close();
+        replica.close(); group.close();
     }
 
     /** A log of three batches of one record. */

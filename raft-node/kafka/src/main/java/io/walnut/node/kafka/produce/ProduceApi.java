@@ -141,7 +141,8 @@ public final class ProduceApi {
                 (policy, maxBytes) -> KafkaBatchReader.transcode(
                         bytes,
                         new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes),
-                        index -> markInvalid(response, index)));
+                        index -> markInvalid(response, index)),
+                NewBatch.Keys.NONE);
         long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
         return appendWhenAdmitted(request, batch, startNanos).handle((receipt, failure) -> {
             if (failure != null) {

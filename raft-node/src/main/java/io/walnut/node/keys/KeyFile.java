@@ -1,0 +1,216 @@
+package io.walnut.node.keys;
+
+import io.walnut.node.security.OwnerOnly;
+import io.walnut.wal.logs.KeyChecks;
+import io.walnut.wal.logs.KeyHash;
+import java.io.BufferedOutputStream;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.Collections;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An immutable file with the newest offset of each key among some offsets of a log. docs/internals/format-logs.md describes its format.
+ * The file is open only while it is read.
+ *
+ * @param entries the number of keys
+ */
+record KeyFile(Path directory, Range range, long entries) {
+    private static final int BLOCK_BYTES = 4096;
+    private static final int ENTRY_BYTES = KeyHash.BYTES + Long.BYTES;
+    private static final int CHECKSUM_POSITION = BLOCK_BYTES - Integer.BYTES;
+    private static final int BLOCK_ENTRIES = CHECKSUM_POSITION / ENTRY_BYTES;
+    /** A smaller file is not synced, because it is quickly rebuilt if a power failure damages it. */
+    private static final int SYNCED_ENTRIES = 1 << 18;
+    /** Hashes are evenly distributed, so a search rarely needs more guesses. It then continues by bisection. */
+    private static final int INTERPOLATIONS = 5;
+
+    private static final Pattern NAME =
+            Pattern.compile(String.join("-", Collections.nCopies(6, "(\\d{1,18})")) + "\\.keys");
+
+    /**
+     * The records that a file covers. The times tell them from other records with the same offsets, as after a restore.
+     *
+     * @param lastAppendMs none of the records was appended later
+     */
+    record Range(long logId, long createdMs, long fromOffset, long toOffset, long lastAppendMs) {
+        Range through(Range next) {
+            return new Range(logId, createdMs, fromOffset, next.toOffset, Math.max(lastAppendMs, next.lastAppendMs));
+        }
+
+        private String name() {
+            return logId + "-" + createdMs + "-" + fromOffset + "-" + toOffset + "-" + lastAppendMs;
+        }
+    }
+
+    record Entry(KeyHash key, long offset) {}
+
+    /** Supplies entries in the order of their keys, and then null. */
+    interface Entries {
+        @Nullable
+        Entry next() throws IOException;
+    }
+
+    /** The file is missing, or does not have the bytes that were written. */
+    static final class DamagedException extends IOException {
+        private static final long serialVersionUID = 1L;
+        final transient KeyFile file;
+
+        private DamagedException(KeyFile file, String problem) {
+            super(file.path() + " " + problem);
+            this.file = file;
+        }
+    }
+
+    /** Returns the file with this path, or null if the name is not that of a complete file. */
+    static @Nullable KeyFile parse(Path directory, String name) {
+        Matcher match = NAME.matcher(name);
+        if (!match.matches()) {
+            return null;
+        }
+        long[] fields = IntStream.rangeClosed(1, 6)
+                .mapToLong(group -> Long.parseLong(match.group(group)))
+                .toArray();
+        return new KeyFile(directory, new Range(fields[0], fields[1], fields[2], fields[3], fields[4]), fields[5]);
+    }
+
+    static KeyFile write(Path directory, Range range, Entries entries) throws IOException {
+        Files.createDirectories(directory, OwnerOnly.directory(directory));
+        Path temporary = Files.createTempFile(directory, "", ".tmp");
+        try (FileChannel channel = FileChannel.open(temporary, StandardOpenOption.WRITE)) {
+            var out = new BufferedOutputStream(Channels.newOutputStream(channel), 16 * BLOCK_BYTES);
+            long count = 0;
+            for (Entry entry = entries.next(); entry != null; ) {
+                long number = count / BLOCK_ENTRIES;
+                byte[] bytes = new byte[BLOCK_BYTES];
+                ByteBuffer block = ByteBuffer.wrap(bytes);
+                for (int i = 0; i < BLOCK_ENTRIES && entry != null; i++, count++) {
+                    entry.key.writeTo(block).putLong(entry.offset);
+                    entry = entries.next();
+                }
+                block.putInt(CHECKSUM_POSITION, checksum(range, number, block));
+                out.write(bytes);
+            }
+            out.flush();
+            if (count >= SYNCED_ENTRIES) {
+                channel.force(false);
+            }
+            KeyFile file = new KeyFile(directory, range, count);
+            Files.move(temporary, file.path(), StandardCopyOption.ATOMIC_MOVE);
+            return file;
+        } finally {
+            Files.deleteIfExists(temporary);
+        }
+    }
+
+    /** Includes the place of the block, so that a block from elsewhere does not pass. */
+    private static int checksum(Range range, long number, ByteBuffer block) {
+        CRC32C crc = new CRC32C();
+        crc.update((range.name() + "/" + number).getBytes(StandardCharsets.US_ASCII));
+        crc.update(block.slice(0, CHECKSUM_POSITION));
+        return (int) crc.getValue();
+    }
+
+    Path path() {
+        return directory.resolve(range.name() + "-" + entries + ".keys");
+    }
+
+    Reader open() throws IOException {
+        try {
+            return new Reader(FileChannel.open(path()));
+        } catch (NoSuchFileException e) {
+            throw new DamagedException(this, "is missing");
+        }
+    }
+
+    /** Either finds keys or supplies all entries. For one thread. */
+    final class Reader implements Entries, Closeable {
+        private final FileChannel channel;
+        private final ByteBuffer block = ByteBuffer.allocate(BLOCK_BYTES);
+        private long supplied;
+
+        private Reader(FileChannel channel) {
+            this.channel = channel;
+        }
+
+        /** Returns the offset of a key, or {@link KeyChecks#ABSENT}. */
+        long find(KeyHash key) throws IOException {
+            long low = 0;
+            long high = Math.ceilDiv(entries, BLOCK_ENTRIES) - 1;
+            double lowHash = -0x1p63;
+            double highHash = 0x1p63;
+            for (int guess = 0; low <= high; guess++) {
+                double share = guess < INTERPOLATIONS ? (key.high() - lowHash) / (highHash - lowHash) : 0.5;
+                long number = Math.clamp(low + (long) (share * (high - low + 1)), low, high);
+                int count = load(number);
+                KeyHash first = entry(0).key;
+                KeyHash last = entry(count - 1).key;
+                if (key.compareTo(first) < 0) {
+                    high = number - 1;
+                    highHash = (double) first.high();
+                } else if (key.compareTo(last) > 0) {
+                    low = number + 1;
+                    lowHash = (double) last.high();
+                } else {
+                    return findInBlock(key, count);
+                }
+            }
+            return KeyChecks.ABSENT;
+        }
+
+        private long findInBlock(KeyHash key, int count) {
+            for (int i = 0; i < count; i++) {
+                if (block.getLong(i * ENTRY_BYTES) == key.high() && entry(i).key.equals(key)) {
+                    return entry(i).offset;
+                }
+            }
+            return KeyChecks.ABSENT;
+        }
+
+        @Override
+        public @Nullable Entry next() throws IOException {
+            if (supplied == entries) {
+                return null;
+            }
+            if (supplied % BLOCK_ENTRIES == 0) {
+                int _ = load(supplied / BLOCK_ENTRIES);
+            }
+            return entry((int) (supplied++ % BLOCK_ENTRIES));
+        }
+
+        /** Reads and verifies a block, and returns the number of its entries. */
+        private int load(long number) throws IOException {
+            for (block.clear(); block.hasRemaining(); ) {
+                if (channel.read(block, number * BLOCK_BYTES + block.position()) < 0) {
+                    throw new DamagedException(KeyFile.this, "ends in block " + number);
+                }
+            }
+            if (block.getInt(CHECKSUM_POSITION) != checksum(range, number, block)) {
+                throw new DamagedException(KeyFile.this, "has a wrong checksum in block " + number);
+            }
+            return (int) Math.min(BLOCK_ENTRIES, entries - number * BLOCK_ENTRIES);
+        }
+
+        private Entry entry(int number) {
+            return new Entry(KeyHash.read(block.position(number * ENTRY_BYTES)), block.getLong());
+        }
+
+        @Override
+        public void close() throws IOException {
+            channel.close();
+        }
+    }
+}

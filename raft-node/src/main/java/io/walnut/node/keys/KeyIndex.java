@@ -1,0 +1,234 @@
+package io.walnut.node.keys;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordScan;
+import io.walnut.node.task.PeriodicTask;
+import io.walnut.wal.logs.KeyChecks;
+import io.walnut.wal.logs.KeyHash;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.SequencedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the newest record of a key in a compacted log, or in the internal log of idempotency keys. A background thread indexes these logs
+ * in files. A lookup itself indexes the few records behind the last file of its log, the tail, in a cache of bounded size. Thread-safe.
+ */
+public final class KeyIndex implements AutoCloseable {
+    private static final Duration INTERVAL = Duration.ofSeconds(1);
+    private static final Duration RETRY_PAUSE = Duration.ofMillis(10);
+    private static final Duration STOP_TIME = Duration.ofSeconds(2);
+    private static final int MAX_CACHED_KEYS = 4 * HeapKeys.MAX_KEYS;
+    /** An empty tail takes as much memory as this many keys. */
+    private static final int TAIL_OVERHEAD_KEYS = 3;
+
+    private final PageReader pages;
+    private final KeyIndexer indexer;
+    private final Semaphore wake = new Semaphore(0);
+    private final Thread thread;
+    /** Each guards the tails of some logs. Their number limits how many tails can be outside of the cache. */
+    private final List<ReentrantLock> tailLocks =
+            Stream.generate(ReentrantLock::new).limit(8).toList();
+
+    // Guarded by this. The tail that was used last is at the end.
+    private final SequencedMap<Long, HeapKeys> tails = new LinkedHashMap<>();
+    private long cachedKeys;
+
+    /**
+     * Starts the thread. The caller must register {@link #listener}.
+     *
+     * @param readBarrier its future completes when this node has applied all committed entries
+     */
+    public KeyIndex(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier) {
+        this.pages = pages;
+        this.indexer = new KeyIndexer(pages, directory, readBarrier);
+        this.thread = Thread.ofPlatform().daemon().name("key-index").start(this::index);
+    }
+
+    public LogIndex.Listener listener() {
+        return indexer;
+    }
+
+    private void index() {
+        var step = new PeriodicTask("index the keys of logs", () -> {
+            try {
+                if (indexer.step()) {
+                    wake.release();
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+        try {
+            while (true) {
+                boolean _ = wake.tryAcquire(INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+                wake.drainPermits();
+                step.run();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /**
+     * Returns the newest record of a key below the stable offset, as of some moment during the call. Empty if there is none, if it
+     * deletes the key, or if the log is gone.
+     *
+     * @throws TimeoutException if the log has not been indexed by the deadline
+     */
+    public Optional<RecordPage.Run> newest(long logId, ByteBuffer key, long deadlineNanos)
+            throws IOException, TimeoutException, InterruptedException {
+        KeyHash hash = KeyHash.of(key);
+        do {
+            LiveRecords before = LiveRecords.of(pages.index(), logId);
+            if (before == null) {
+                return Optional.empty();
+            }
+            try {
+                OptionalLong offset = find(before, hash, deadlineNanos);
+                if (offset.isEmpty()) {
+                    wake.release();
+                    Thread.sleep(RETRY_PAUSE);
+                    continue;
+                }
+                Optional<RecordPage.Run> record = read(logId, offset.getAsLong(), key);
+                // A record that was removed meanwhile may have a successor that this attempt has not seen.
+                if (record.isPresent() || !hasLostRecords(before)) {
+                    return record;
+                }
+            } catch (PageReader.UnreadableException e) {
+                if (!hasLostRecords(before)) {
+                    throw e;
+                }
+            }
+        } while (System.nanoTime() - deadlineNanos < 0);
+        String failure = indexer.failure(logId);
+        throw new TimeoutException("it has reached offset " + KeyIndexer.endOffset(indexer.files(logId))
+                + (failure == null ? "" : ", and then failed with " + failure));
+    }
+
+    private boolean hasLostRecords(LiveRecords before) {
+        LiveRecords now = LiveRecords.of(pages.index(), before.log().id());
+        return now == null || now.removals() != before.removals();
+    }
+
+    /** Returns the newest indexed offset of a key, or {@link KeyChecks#ABSENT}. Empty if the index is not ready. */
+    private OptionalLong find(LiveRecords live, KeyHash key, long deadlineNanos)
+            throws IOException, InterruptedException {
+        long logId = live.log().id();
+        ReentrantLock lock = tailLocks.get(Math.floorMod(logId, tailLocks.size()));
+        if (!lock.tryLock(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+            return OptionalLong.empty();
+        }
+        List<KeyFile> files;
+        try {
+            files = indexer.files(logId);
+            HeapKeys tail = completeTail(live, KeyIndexer.endOffset(files), deadlineNanos);
+            if (tail == null) {
+                return OptionalLong.empty();
+            }
+            Long offset = tail.offsets.get(key);
+            if (offset != null) {
+                return OptionalLong.of(offset);
+            }
+        } finally {
+            lock.unlock();
+        }
+        for (KeyFile file : files.reversed()) {
+            try (KeyFile.Reader reader = file.open()) {
+                long offset = reader.find(key);
+                if (offset != KeyChecks.ABSENT) {
+                    return OptionalLong.of(offset);
+                }
+            } catch (KeyFile.DamagedException e) { // or a merge has replaced it
+                indexer.report(e);
+                return OptionalLong.empty();
+            }
+        }
+        return OptionalLong.of(KeyChecks.ABSENT);
+    }
+
+    /** Returns the keys from an offset up to the stable offset, or null if they are too many. */
+    private @Nullable HeapKeys completeTail(LiveRecords live, long from, long deadlineNanos) throws IOException {
+        long logId = live.log().id();
+        long end = pages.index().stableOffset(logId).orElse(0);
+        HeapKeys tail = takeTail(logId, from);
+        try {
+            if (live.count(tail.toOffset, end) <= HeapKeys.MAX_KEYS) {
+                tail.extend(new RecordScan(pages, logId), end, deadlineNanos);
+            }
+            return tail.toOffset >= end ? tail : null;
+        } finally {
+            putTail(logId, tail);
+        }
+    }
+
+    private synchronized HeapKeys takeTail(long logId, long from) {
+        HeapKeys tail = tails.remove(logId);
+        cachedKeys -= tail == null ? 0 : weight(tail);
+        return tail != null && tail.fromOffset == from ? tail : new HeapKeys(from);
+    }
+
+    private synchronized void putTail(long logId, HeapKeys tail) {
+        tails.put(logId, tail);
+        cachedKeys += weight(tail);
+        while (cachedKeys > MAX_CACHED_KEYS) {
+            cachedKeys -= weight(tails.pollFirstEntry().getValue());
+        }
+    }
+
+    private static int weight(HeapKeys tail) {
+        return tail.offsets.size() + TAIL_OVERHEAD_KEYS;
+    }
+
+    private Optional<RecordPage.Run> read(long logId, long offset, ByteBuffer key) throws IOException {
+        if (offset == KeyChecks.ABSENT) {
+            return Optional.empty();
+        }
+        var query =
+                new PageReader.Query(offset, offset + 1, 1, 0, record -> !record.deletes() && key.equals(record.key()));
+        return pages.read(logId, query)
+                .flatMap(page -> page.runs().stream()
+                        .filter(run -> run.baseOffset() == offset)
+                        .findFirst());
+    }
+
+    /** Returns whether a key may have a record from the stable offset on, where an open transaction hides it from readers. */
+    public boolean mayHaveUnstableRecord(long logId, ByteBuffer key, long deadlineNanos) throws IOException {
+        long end = pages.index().describe(logId).map(LogInfo::endOffset).orElse(0L);
+        long stable = pages.index().stableOffset(logId).orElse(end);
+        return new RecordScan(pages, logId)
+                        .visit(
+                                stable,
+                                end,
+                                (_, record, _) -> !key.equals(record.key()) && System.nanoTime() - deadlineNanos < 0)
+                < end;
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            boolean _ = thread.join(STOP_TIME);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

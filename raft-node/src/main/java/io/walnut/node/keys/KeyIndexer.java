@@ -1,0 +1,258 @@
+package io.walnut.node.keys;
+
+import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordScan;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.LogIndex;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes, merges and deletes the {@link KeyFile}s of all logs. One thread calls {@link #step}; the other methods are for any thread.
+ * Invariant: the files of a log cover its offsets from 0 on, in order and without gaps.
+ */
+final class KeyIndexer implements LogIndex.Listener {
+    private static final Logger LOG = LoggerFactory.getLogger(KeyIndexer.class);
+
+    // A log gets a new file when it has this many records, or bytes, behind its last one.
+    private static final int MIN_RECORDS = 256;
+    private static final long MIN_BYTES = 1 << 20;
+    /** How long one log may be read before the others get their turn. */
+    private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private static final long BARRIER_SECONDS = 10;
+
+    private final PageReader pages;
+    private final Path directory;
+    private final Supplier<CompletableFuture<?>> readBarrier;
+    private final Map<Long, List<KeyFile>> files = new ConcurrentHashMap<>();
+    private final Set<Long> changed = ConcurrentHashMap.newKeySet();
+    private final Map<KeyFile, String> damaged = new ConcurrentHashMap<>();
+    private final Map<Long, String> failures = new ConcurrentHashMap<>();
+    private final AtomicBoolean allChanged = new AtomicBoolean(true);
+    private boolean loaded;
+
+    KeyIndexer(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier) {
+        this.pages = pages;
+        this.directory = directory;
+        this.readBarrier = readBarrier;
+    }
+
+    List<KeyFile> files(long logId) {
+        return files.getOrDefault(logId, List.of());
+    }
+
+    static long endOffset(List<KeyFile> files) {
+        return files.isEmpty() ? 0 : files.getLast().range().toOffset();
+    }
+
+    /** Returns why the last attempt to index a log failed, or null if it did not. */
+    @Nullable
+    String failure(long logId) {
+        return failures.get(logId);
+    }
+
+    @Override
+    public void changed(long logId) {
+        changed.add(logId);
+    }
+
+    @Override
+    public void replaced() {
+        allChanged.set(true);
+    }
+
+    /** Has a file and all later ones of its log rebuilt, unless it is no longer in use. */
+    void report(KeyFile.DamagedException damage) {
+        damaged.put(damage.file, String.valueOf(damage.getMessage()));
+    }
+
+    /** Gives each changed log a turn. Returns whether more work is due at once. */
+    boolean step() throws IOException {
+        if (!loaded && !load()) {
+            return false;
+        }
+        loaded = true;
+        if (allChanged.getAndSet(false)) {
+            changed.addAll(files.keySet());
+            pages.index().ids().stream().filter(this::isIndexed).forEach(changed::add);
+        }
+        dropDamaged();
+        boolean more = false;
+        for (long logId : List.copyOf(changed)) {
+            changed.remove(logId);
+            try {
+                if (update(logId)) {
+                    changed.add(logId);
+                    more = true;
+                }
+                failures.remove(logId);
+            } catch (KeyFile.DamagedException e) {
+                report(e);
+            } catch (IOException | UncheckedIOException e) {
+                if (Thread.currentThread().isInterrupted()) {
+                    return false;
+                }
+                changed.add(logId);
+                if (failures.put(logId, e.toString()) == null) {
+                    LOG.warn(
+                            "cannot index the keys of the log with the id {}; will try again: {}", logId, e.toString());
+                }
+            }
+        }
+        return more;
+    }
+
+    private boolean isIndexed(long logId) {
+        LogIndex index = pages.index();
+        return index.policy(logId).compactByKey()
+                || index.idempotencyLog().filter(log -> log.id() == logId).isPresent();
+    }
+
+    private void dropDamaged() throws IOException {
+        for (KeyFile file : List.copyOf(damaged.keySet())) {
+            String problem = damaged.remove(file);
+            long logId = file.range().logId();
+            int position = files(logId).indexOf(file);
+            if (position >= 0) {
+                LOG.warn("{}; rebuilding it from the log", problem);
+                changed.add(logId);
+                publish(logId, files(logId).subList(0, position));
+            }
+        }
+    }
+
+    /** Writes at most one new file, and merges. Returns whether the log needs another turn at once. */
+    private boolean update(long logId) throws IOException {
+        LiveRecords live = isIndexed(logId) ? LiveRecords.of(pages.index(), logId) : null;
+        if (live == null) {
+            publish(logId, List.of());
+            return false;
+        }
+        List<KeyFile> list = new ArrayList<>(files(logId));
+        long end = pages.index().stableOffset(logId).orElse(0);
+        boolean more = false;
+        if (needsFile(live, endOffset(list), end)) {
+            HeapKeys keys = new HeapKeys(endOffset(list));
+            keys.extend(new RecordScan(pages, logId), end, System.nanoTime() + TURN_NANOS);
+            list.add(keys.write(directory, live.log()));
+            publish(logId, list);
+            more = keys.toOffset < end;
+        }
+        for (KeyMerge merge; (merge = KeyMerge.due(files(logId), live)) != null; ) {
+            int position = list.indexOf(merge.inputs().getFirst());
+            list.removeAll(merge.inputs());
+            list.add(position, merge.run());
+            publish(logId, list);
+        }
+        return more;
+    }
+
+    private boolean needsFile(LiveRecords live, long from, long end) {
+        long records = live.count(from, end);
+        return records >= MIN_RECORDS
+                || (records > 0
+                        && pages.index().locate(live.log().id(), from, (int) records).stream()
+                                        .mapToLong(BatchLocation::bytes)
+                                        .sum()
+                                >= MIN_BYTES);
+    }
+
+    private void publish(long logId, List<KeyFile> list) throws IOException {
+        List<KeyFile> before = files(logId);
+        if (list.isEmpty()) {
+            files.remove(logId);
+        } else {
+            files.put(logId, List.copyOf(list));
+        }
+        for (KeyFile file : before) {
+            if (!list.contains(file)) {
+                Files.deleteIfExists(file.path());
+            }
+        }
+    }
+
+    /**
+     * Adopts the files of an earlier run, and deletes the leftovers of a crash. Returns false if that must wait, because the files may be
+     * ahead of a node that is still replaying its log.
+     */
+    private boolean load() throws IOException {
+        if (!Files.isDirectory(directory)) {
+            return true;
+        }
+        if (!catchUp()) {
+            return false;
+        }
+        List<KeyFile> found = new ArrayList<>();
+        try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory, "*.{keys,tmp}")) {
+            for (Path path : paths) {
+                KeyFile file = KeyFile.parse(directory, path.getFileName().toString());
+                if (file != null) {
+                    found.add(file);
+                } else {
+                    Files.delete(path);
+                }
+            }
+        }
+        // The result of a merge comes before its inputs.
+        found.sort(Comparator.comparingLong((KeyFile file) -> file.range().fromOffset())
+                .thenComparingLong(file -> -file.range().toOffset())
+                .thenComparingLong(KeyFile::entries));
+        Map<Long, List<KeyFile>> adopted = new HashMap<>();
+        for (KeyFile file : found) {
+            List<KeyFile> list = adopted.computeIfAbsent(file.range().logId(), _ -> new ArrayList<>());
+            if (file.range().fromOffset() == endOffset(list) && matchesLog(file.range())) {
+                list.add(file);
+            } else {
+                Files.delete(file.path());
+            }
+        }
+        for (var log : adopted.entrySet()) {
+            publish(log.getKey(), log.getValue());
+        }
+        return true;
+    }
+
+    private boolean matchesLog(KeyFile.Range range) {
+        LiveRecords live = LiveRecords.of(pages.index(), range.logId());
+        if (live == null
+                || live.log().createdMs() != range.createdMs()
+                || live.log().endOffset() < range.toOffset()) {
+            return false;
+        }
+        long later =
+                pages.index().offsetAt(range.logId(), range.lastAppendMs() + 1).orElse(0L);
+        return live.count(Math.max(later, range.fromOffset()), range.toOffset()) == 0;
+    }
+
+    private boolean catchUp() {
+        try {
+            Object _ = readBarrier.get().get(BARRIER_SECONDS, TimeUnit.SECONDS);
+            return true;
+        } catch (ExecutionException | TimeoutException e) {
+            return false;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+}

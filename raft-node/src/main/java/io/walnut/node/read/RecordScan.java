@@ -1,0 +1,63 @@
+package io.walnut.node.read;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.MalformedRecordException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+
+/** Visits the records of a log one by one. For one thread. */
+public final class RecordScan {
+    private static final long PAGE_BYTES = 1 << 20;
+
+    private final PageReader pages;
+    private final long logId;
+    private boolean skippedRecords;
+
+    public interface Visitor {
+        /** Returns false to stop in front of this record. */
+        boolean visit(long offset, BatchView record, long appendedMs) throws IOException;
+    }
+
+    public RecordScan(PageReader pages, long logId) {
+        this.pages = pages;
+        this.logId = logId;
+    }
+
+    /** Returns whether there were records that the codec does not understand. They are not visited. */
+    public boolean skippedRecords() {
+        return skippedRecords;
+    }
+
+    /** Visits the records that are left between two offsets, and returns the offset at which it stopped. */
+    public long visit(long from, long to, Visitor visitor) throws IOException {
+        BatchView record = new BatchView();
+        long next = from;
+        while (next < to) {
+            if (Thread.currentThread().isInterrupted()) {
+                throw new InterruptedIOException("this node is stopping");
+            }
+            RecordPage page = pages.read(logId, new PageReader.Query(next, to, Long.MAX_VALUE, PAGE_BYTES, null))
+                    .orElse(null);
+            if (page == null) { // trimmed or deleted
+                next = pages.index().describe(logId).map(LogInfo::startOffset).orElse(to);
+                continue;
+            }
+            for (RecordPage.Run run : page.runs()) {
+                try {
+                    for (record.over(run.bytes()); record.next(); ) {
+                        long offset = run.baseOffset() + record.ordinal();
+                        if (offset >= next && offset < to && !visitor.visit(offset, record, run.timestampMs())) {
+                            return offset;
+                        }
+                    }
+                } catch (MalformedRecordException e) {
+                    skippedRecords = true;
+                }
+            }
+            next = page.nextOffset();
+        }
+        return to;
+    }
+}

@@ -1,0 +1,241 @@
+package io.walnut.node.keys;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.record.BatchWriter;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class KeyIndexTest {
+    @TempDir
+    Path directory = Path.of(".");
+
+    private final Map<Long, ByteBuffer> wal = new ConcurrentHashMap<>();
+    private final AtomicLong reads = new AtomicLong();
+    private volatile LogIndex logs = new LogIndex();
+    private final PageReader pages = new PageReader(() -> logs, lsn -> {
+        reads.incrementAndGet();
+        return Objects.requireNonNull(wal.get(lsn)).duplicate();
+    });
+    private final Map<Integer, Long> newest = new HashMap<>();
+    private long nowMs = 1;
+
+    @BeforeEach
+    void createLog() {
+        logs = new LogIndex();
+        newest.clear();
+        apply(new Command.Upgrade(3));
+        apply(new Command.Configure(1, "a", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
+    }
+
+    private void apply(Command command) {
+        long lsn = wal.size();
+        wal.put(lsn, command.encode());
+        assertThat(logs.apply(lsn, command.encode())).isNotInstanceOf(io.walnut.wal.logs.Result.Rejected.class);
+    }
+
+    private long end() {
+        return logs.describe(1).orElseThrow().endOffset();
+    }
+
+    private static byte[] key(int number) {
+        return ("key-" + number).getBytes(UTF_8);
+    }
+
+    /** A negative number deletes the key of its absolute value. */
+    private Command.AppendItem batch(long producer, IntStream keys) {
+        BatchWriter batch = new BatchWriter();
+        keys.forEach(number -> {
+            if (number < 0) {
+                newest.remove(-number);
+                batch.delete(key(-number));
+            } else {
+                newest.put(number, end() + batch.count());
+                batch.put(key(number), new byte[1]);
+            }
+        });
+        CRC32C crc = new CRC32C();
+        crc.update(batch.bytes());
+        return new Command.AppendItem(1, producer, 0, 0, batch.count(), (int) crc.getValue(), batch.bytes());
+    }
+
+    private void append(IntStream keys) {
+        apply(new Command.Append(nowMs++, List.of(batch(0, keys))));
+    }
+
+    private void fill(int from, int to) {
+        for (int i = from; i < to; i += 100) {
+            append(IntStream.range(i, i + 100));
+        }
+    }
+
+    private KeyIndex open() {
+        KeyIndex index = new KeyIndex(pages, directory, () -> CompletableFuture.completedFuture(null));
+        logs.addListener(index.listener());
+        return index;
+    }
+
+    private void writeFiles() throws IOException {
+        var indexer = new KeyIndexer(pages, directory, () -> CompletableFuture.completedFuture(null));
+        while (indexer.step()) {
+            assertThat(indexer.failure(1)).isNull();
+        }
+    }
+
+    private List<Path> files() throws IOException {
+        try (Stream<Path> all = Files.list(directory)) {
+            return all.sorted().toList();
+        }
+    }
+
+    private static long deadline() {
+        return System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
+    }
+
+    private void check(KeyIndex index, IntStream keys) throws Exception {
+        for (int number : keys.toArray()) {
+            assertThat(index.newest(1, ByteBuffer.wrap(key(number)), deadline()).map(RecordPage.Run::baseOffset))
+                    .as("key %d", number)
+                    .isEqualTo(Optional.ofNullable(newest.get(number)));
+        }
+    }
+
+    @Test
+    void agreesWithAMapThroughMergesCompactionsTrimsAndRestarts() throws Exception {
+        var random = new Random(39);
+        fill(0, 50_000); // more than a tail holds, so the lookups need the files
+        for (int round = 0; round < 30; round++) {
+            append(random.ints(random.nextInt(1, 2000), -1000, 3000));
+            if (round % 7 == 6) {
+                var dead = new OffsetRanges.Builder();
+                Set<Long> live = Set.copyOf(newest.values());
+                LongStream.range(0, end())
+                        .filter(offset -> !live.contains(offset))
+                        .forEach(offset -> dead.add(offset, offset + 1));
+                apply(new Command.Compact(1, 0, new Compaction(dead.build(), end(), nowMs, Compaction.NEVER)));
+            }
+            long start = round * 100L;
+            apply(new Command.Trim("a", 1, start));
+            newest.values().removeIf(offset -> offset < start);
+            writeFiles();
+            assertThat(files()).hasSizeBetween(1, 8);
+            try (KeyIndex index = open()) {
+                check(index, random.ints(50, 0, 4000));
+                append(random.ints(50, -50, 50));
+                check(index, IntStream.range(0, 50));
+            }
+        }
+    }
+
+    @Test
+    void aLookupAfterARestartReadsOnlyItsRecord() throws Exception {
+        fill(0, 40_000);
+        writeFiles();
+        reads.set(0);
+        try (KeyIndex index = open()) {
+            check(index, IntStream.of(17, 40_001));
+        }
+        assertThat(reads.get()).isEqualTo(1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"flipped", "truncated", "shifted", "deleted"})
+    void aDamagedFileIsRebuilt(String damage) throws Exception {
+        fill(0, 40_000);
+        writeFiles();
+        Path file = files().getFirst();
+        byte[] bytes = Files.readAllBytes(file);
+        try (KeyIndex index = open()) {
+            check(index, IntStream.of(0));
+            switch (damage) {
+                case "flipped" -> {
+                    for (int i = 0; i < bytes.length; i += 24) {
+                        bytes[i] ^= 1;
+                    }
+                    Files.write(file, bytes);
+                }
+                case "truncated" -> Files.write(file, Arrays.copyOf(bytes, 4096));
+                case "shifted" -> Files.write(file, Arrays.copyOfRange(bytes, 4096, bytes.length + 4096));
+                default -> Files.delete(file);
+            }
+            check(index, IntStream.range(0, 400).map(i -> i * 101));
+        }
+    }
+
+    @Test
+    void filesOfOtherRecordsWithTheSameOffsetsAreNotUsed() throws Exception {
+        fill(0, 40_000);
+        writeFiles();
+        createLog();
+        fill(100, 40_100);
+        try (KeyIndex index = open()) {
+            check(index, IntStream.of(0, 100, 40_099));
+        }
+    }
+
+    @Test
+    void filesShrinkWithTheirLogAndEndWithIt() throws Exception {
+        fill(0, 10_000);
+        writeFiles();
+        apply(new Command.Trim("a", 1, 9_900));
+        writeFiles();
+        assertThat(files()).singleElement().satisfies(file -> assertThat(file).hasSize(4096));
+        Files.createFile(directory.resolve("1.tmp"));
+        apply(new Command.Delete("a", 1));
+        writeFiles();
+        assertThat(files()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aTransactionCountsOnlyOnceItHasCommitted(boolean commit) throws Exception {
+        append(IntStream.of(1));
+        var producer = new ProducerEpoch(9, 0);
+        apply(new Command.InitTransactions(nowMs, "t", 60_000, 9, null));
+        apply(new Command.JoinTransaction(nowMs, "t", producer, List.of(1L)));
+        apply(new Command.Append(nowMs, List.of(batch(9, IntStream.of(1)).inTransaction())));
+        try (KeyIndex index = open()) {
+            newest.put(1, 0L);
+            check(index, IntStream.of(1));
+            assertThat(index.mayHaveUnstableRecord(1, ByteBuffer.wrap(key(1)), deadline()))
+                    .isTrue();
+            assertThat(index.mayHaveUnstableRecord(1, ByteBuffer.wrap(key(2)), deadline()))
+                    .isFalse();
+            apply(new Command.EndTransaction(nowMs, "t", producer, commit));
+            newest.put(1, commit ? 1L : 0L);
+            check(index, IntStream.of(1));
+        }
+    }
+}
