@@ -51,7 +51,7 @@ groups:
           description: The leader of {{ $labels.job }} has changed more than 5 times in 15 minutes.
           runbook_url: docs/operate/runbooks.md#walnutfrequentelections
       - alert: WalnutFollowerLag
-        expr: max by (namespace, job, member) (walnut_follower_lag_entries) > 1000
+        expr: max by (namespace, job, member) (walnut_follower_lag_entries * (1 - walnut_follower_standby) or walnut_follower_lag_entries) > 1000
         for: 5m
         labels:
           severity: warning
@@ -59,6 +59,15 @@ groups:
           summary: A follower stays behind the leader.
           description: Member {{ $labels.member }} lacks {{ $value }} committed entries.
           runbook_url: docs/operate/runbooks.md#walnutfollowerlag
+      - alert: WalnutStandbyLag
+        expr: max by (namespace, job, member) (walnut_follower_lag_seconds * walnut_follower_standby) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A standby stays behind the leader.
+          description: A takeover by standby {{ $labels.member }} would lose the records of the last {{ $value | humanizeDuration }}.
+          runbook_url: docs/operate/runbooks.md#walnutstandbylag
       - alert: WalnutAppendsRefused
         expr: sum by (namespace, job) (rate(walnut_append_refused_total[5m])) > 0
         for: 10m

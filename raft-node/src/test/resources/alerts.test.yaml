@@ -90,6 +90,21 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="WalnutFollowerLag", member="bad"}', value: 1}
+  - name: the lag of a standby counts in seconds
+    interval: 1m
+    input_series:
+      - {series: 'walnut_follower_standby{member="bad"}', values: 1x10}
+      - {series: 'walnut_follower_lag_seconds{member="bad"}', values: 61x10}
+      - {series: 'walnut_follower_standby{member="good"}', values: 1x10}
+      - {series: 'walnut_follower_lag_seconds{member="good"}', values: 60x10}
+      - {series: 'walnut_follower_lag_entries{member="good"}', values: 5000x10}
+      - {series: 'walnut_follower_standby{member="voter"}', values: 0x10}
+      - {series: 'walnut_follower_lag_seconds{member="voter"}', values: 61x10}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="WalnutStandbyLag", member="bad"}', value: 1}
   - name: refusals that go on, but not a single burst
     interval: 1m
     input_series:

@@ -35,7 +35,7 @@ public final class ClusterMembers {
     /**
      * A member, according to the leader.
      *
-     * @param state voter, joining, learner or drained
+     * @param state voter, joining, learner, drained or standby
      * @param replaces the member that will be removed when this one votes, or empty
      * @param obstacle why its join or replacement does not proceed, or empty
      */
@@ -69,6 +69,14 @@ public final class ClusterMembers {
     /** Adds a learner that stays one until {@link #promote} is called. */
     public List<Member> addLearner(Node node) {
         return add(node, AddMemberRequest.newBuilder().setLearner(true));
+    }
+
+    /**
+     * Adds a learner in another region, to which no client is sent, or makes an existing learner such a standby. A leader of an older
+     * release adds a plain learner instead, as the result shows.
+     */
+    public List<Member> addStandby(Node node) {
+        return add(node, AddMemberRequest.newBuilder().setLearner(true).setStandby(true));
     }
 
     /** Like {@link #add}. After the promotion, the cluster removes the old member. */

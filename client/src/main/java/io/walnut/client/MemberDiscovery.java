@@ -39,8 +39,14 @@ final class MemberDiscovery {
 
     private static List<String> addresses(StatusResponse status) {
         return status.getMembersList().stream()
+                .filter(member -> !isStandby(member))
                 .map(member -> Endpoints.normalOrEmpty(member.getClientAddress()))
                 .toList();
+    }
+
+    /** A standby is far away, and belongs to another cluster after a takeover. It is used only if it is a given endpoint. */
+    private static boolean isStandby(Member member) {
+        return member.getRole().equals("standby");
     }
 
     /** Sends the first request and returns. Failures are not reported, because calls of the client run into them too. */
@@ -77,7 +83,9 @@ final class MemberDiscovery {
             if (member.getId().equals(status.getNodeId())) {
                 router.reaches(endpoint, member.getClientAddress());
             }
-            router.learn(member.getClientAddress());
+            if (!isStandby(member)) {
+                router.learn(member.getClientAddress());
+            }
         }
     }
 

@@ -88,6 +88,21 @@ class ReadBalancerTest {
     }
 
     @Test
+    void aStandbyIsNeverContacted() throws InterruptedException {
+        cluster.statusChanges.put(
+                N1,
+                status -> status.getMembersBuilderList().stream()
+                        .filter(member -> member.getId().equals(N3))
+                        .forEach(member -> member.setRole("standby")));
+        cluster.statusCalls.clear();
+        try (Walnut near = cluster.simulatedClient().endpoints(N1).build()) {
+            warmUp(near);
+            assertThat(read(near, 6)).containsOnlyKeys(N1, N2);
+            assertThat(cluster.statusCalls).doesNotContain(N3);
+        }
+    }
+
+    @Test
     void spreadingCanBeTurnedOff() throws InterruptedException {
         try (Walnut plain = cluster.simulatedClient().spreadReads(false).build()) {
             warmUp(plain);

@@ -156,7 +156,7 @@ class LauncherTest {
 
     @ParameterizedTest
     @CsvSource({
-        "server up demo promote restore backup snapshot clone wal support-bundle, 0077",
+        "server up demo promote restore takeover backup snapshot clone wal support-bundle, 0077",
         "aot-cache bench certs chaos, 0022"
     })
     void filesArePrivateUnlessTheyAreMeantForOtherUsers(String commands, String mask) throws Exception {

@@ -3,6 +3,7 @@ package io.walnut.node;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.members.Member;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
@@ -94,6 +95,9 @@ final class LogMaintenance implements AutoCloseable {
         HeapUsage usage = leader.heap().usage();
         // A cluster without logs has nothing to roll back, and should not need all members for its first topic.
         if ((servesKafka && group.logs().size() == 0)
+                // A standby is often out of reach later, and a leader of an older release would make it a plain
+                // learner.
+                || group.members().stream().anyMatch(Member::isStandby)
                 || group.logs().needsIndexFiles()
                 || producers.needsUpgrade()
                 || leader.heap().smallestLimit().isStrainedByBatches(usage)) {

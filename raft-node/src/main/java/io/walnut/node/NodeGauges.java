@@ -78,6 +78,16 @@ final class NodeGauges {
                         .map(follower -> Sample.of(follower.lagEntries(), follower.id()))
                         .toList());
         metrics.series(
+                Metric.WALNUT_FOLLOWER_LAG_SECONDS,
+                () -> group.progress().lags().stream()
+                        .map(lag -> Sample.of(lag.time().toMillis() / 1e3, lag.id()))
+                        .toList());
+        metrics.series(
+                Metric.WALNUT_FOLLOWER_STANDBY,
+                () -> group.progress().lags().stream()
+                        .map(lag -> Sample.of(lag.standby() ? 1 : 0, lag.id()))
+                        .toList());
+        metrics.series(
                 Metric.WALNUT_FOLLOWER_ANSWERING,
                 () -> groupMetrics.followers().stream()
                         .map(follower -> Sample.of(follower.answers() ? 1 : 0, follower.id()))

@@ -29,6 +29,7 @@ import io.walnut.cli.selftest.SelftestCommand;
 import io.walnut.cli.server.ServerCommand;
 import io.walnut.cli.support.BundleCommand;
 import io.walnut.cli.tail.TailCommand;
+import io.walnut.cli.takeover.TakeoverCommand;
 import io.walnut.cli.trim.TrimCommand;
 import io.walnut.cli.upgrade.UpgradeCommand;
 import io.walnut.cli.wal.WalCommand;
@@ -60,7 +61,7 @@ public final class WalnutCli {
                     "walnut: " + LogLine.VARIABLE + " is '" + Printable.of(format) + "'; expected text or json");
             System.exit(ExitCode.USAGE);
         }
-        if (List.of("wal", "promote", "restore", "cluster").contains(command(args))
+        if (List.of("wal", "promote", "restore", "takeover", "cluster").contains(command(args))
                 && System.getenv(LOG_LEVEL) == null) {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");
@@ -139,6 +140,7 @@ public final class WalnutCli {
         commands.put("bench", () -> BenchCommand.withSubcommands(terminal));
         commands.put("server", ServerCommand::new);
         commands.put("promote", PromoteCommand::new);
+        commands.put("takeover", TakeoverCommand::new);
         commands.put("backup", () -> new BackupCommand(terminal));
         commands.put("restore", RestoreCommand::new);
         commands.put("upgrade", UpgradeCommand::new);

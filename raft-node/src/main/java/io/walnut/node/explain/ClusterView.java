@@ -36,10 +36,13 @@ public record ClusterView(Map<String, ClusterStatus> answers, Map<String, String
                 .toList();
     }
 
-    /** The members without the learners, according to the leader if there is one. */
+    /** The members without learners and standbys, according to the leader if there is one. */
     public List<String> voters() {
         List<String> voters = new ArrayList<>(ids());
-        members().filter(member -> member.role().equals("learner")).forEach(member -> voters.remove(member.id()));
+        members()
+                .filter(member ->
+                        member.role().equals("learner") || member.role().equals("standby"))
+                .forEach(member -> voters.remove(member.id()));
         return voters;
     }
 

@@ -33,6 +33,13 @@ public enum Metric {
             GAUGE,
             "Committed entries that a follower or learner is not known to have. Only the leader reports it.",
             "member"),
+    WALNUT_FOLLOWER_LAG_SECONDS(
+            CLUSTER,
+            GAUGE,
+            "Age of the oldest committed entry that a follower or learner is not known to have. Only the leader reports it.",
+            "member"),
+    WALNUT_FOLLOWER_STANDBY(
+            CLUSTER, GAUGE, "1 if a follower or learner is a standby. Only the leader reports it.", "member"),
     WALNUT_FOLLOWER_ANSWERING(
             CLUSTER, GAUGE, "1 while a follower or learner answers heartbeats. Only the leader reports it.", "member"),
     WALNUT_RAFT_TERM(CLUSTER, GAUGE, "Current Raft term."),

@@ -2,10 +2,12 @@ package io.walnut.node.raft;
 
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.StartRefusedException;
+import io.walnut.node.raft.vote.TakeoverMark;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -32,6 +34,9 @@ public final class GroupDirectories {
     static void check(RaftOptions options) throws IOException {
         List<UUID> groups = in(options.directory());
         for (UUID existing : groups) {
+            checkTakeover(options, existing, groups);
+        }
+        for (UUID existing : groups) {
             // Ratis would start every group that it finds.
             if (!existing.equals(options.groupId())) {
                 throw refusal(options, existing);
@@ -45,6 +50,21 @@ public final class GroupDirectories {
             throw new IOException(
                     options.directory() + " holds no logs, but cluster.id is that of a promoted directory;"
                             + " set node.data-dir to that directory");
+        }
+    }
+
+    private static void checkTakeover(RaftOptions options, UUID existing, List<UUID> groups) throws IOException {
+        Optional<UUID> old = TakeoverMark.read(options.directory().resolve(existing.toString()))
+                .map(TakeoverMark::oldGroup);
+        if (old.filter(groups::contains).isPresent()) {
+            throw new IOException(options.directory()
+                    + " holds a standby whose takeover was interrupted; run 'walnut takeover' again");
+        }
+        if (old.filter(options.groupId()::equals).isPresent()) {
+            throw new IOException(
+                    options.directory() + " has taken over, and now belongs to cluster " + existing
+                            + ", but cluster.id names the old cluster;"
+                            + " start the node with the file that 'walnut takeover' has written, and do not override its cluster settings");
         }
     }
 
@@ -63,7 +83,10 @@ public final class GroupDirectories {
                                 StartRefusedException.Reason.FOREIGN_DIRECTORY,
                                 directory,
                                 "holds the log of another cluster: found the group " + existing + ", expected "
-                                        + options.groupId());
+                                        + options.groupId()
+                                        + (GroupKind.of(options.groupId()) == GroupKind.PROMOTED
+                                                ? ". After a takeover or a restore, a member of the old cluster can join only with an empty directory"
+                                                : ""));
         };
     }
 }

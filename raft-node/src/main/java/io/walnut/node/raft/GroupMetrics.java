@@ -2,7 +2,6 @@ package io.walnut.node.raft;
 
 import io.walnut.node.raft.health.TermAndRole;
 import io.walnut.node.raft.state.WalnutStateMachine;
-import io.walnut.node.raft.transport.FollowerFields;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,10 +40,8 @@ public final class GroupMetrics {
 
     /** Empty unless this member leads. */
     public List<Follower> followers() {
-        long committed = group.division().getRaftLog().getLastCommittedIndex();
-        return FollowerFields.readings(group.division()).stream()
-                .map(follower -> new Follower(
-                        follower.node(), follower.answers(), Math.max(0, committed - follower.matchIndex())))
+        return group.progress().lags().stream()
+                .map(lag -> new Follower(lag.id(), lag.answers(), lag.entries()))
                 .toList();
     }
 

@@ -21,6 +21,7 @@ import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.WalnutStateMachine;
+import io.walnut.node.raft.storage.StandbyRetention;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.OtherClusters;
@@ -31,6 +32,7 @@ import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
+import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
 import java.io.IOException;
@@ -162,7 +164,12 @@ final class GroupStart {
 
     private WalnutRpc.Setup transport() {
         List<PeerCall.Interceptor> interceptors = new ArrayList<>(options.peerCalls());
-        interceptors.add(new OtherClusters(options.nodeId(), groupId));
+        interceptors.add(new OtherClusters(
+                options.nodeId(),
+                groupId,
+                TakeoverMark.read(options.groupDirectory())
+                        .map(TakeoverMark::oldGroup)
+                        .orElse(null)));
         interceptors.addAll(members.interceptors());
         interceptors.add(AccessFilePoll.answers(options.access()));
         interceptors.add(new UnfinishedTransfers(storage.snapshots().getTmpDir().toPath()));
@@ -243,6 +250,14 @@ final class GroupStart {
         every(SECOND, "check that the member is alive", () -> checkAlive(server, division));
         every(AccessFilePoll.EVERY, "compare the access files", () -> AccessFilePoll.ask(division, options.access()));
         every(SECOND, "measure the WAL", storage::measureWal);
+        if (division.getRaftLog() instanceof WalRaftLog log) {
+            StandbyRetention retention =
+                    new StandbyRetention(log.catchingUp(), options.wal().segmentBytes());
+            every(SECOND, "track the progress of followers", () -> {
+                node.progress().recordCommit();
+                node.progress().updateRetention(retention);
+            });
+        }
         lessOftenWhenIdle(FreeSpaceMonitor.POLL_INTERVAL, watch, "check the free disk space", freeSpace::poll);
         lessOftenWhenIdle(HealthMonitor.POLL_INTERVAL, watch, "check the members and alarms", monitor::poll);
         every(SECOND, "stand for election again", () -> standAgainAfterVoteFailure(division));

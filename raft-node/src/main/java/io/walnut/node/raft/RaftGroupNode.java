@@ -55,6 +55,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final Membership membership;
     private final MembershipChanges membershipChanges;
     private final MemberHealth health;
+    private final FollowerProgress progress = new FollowerProgress(this);
 
     // Both are null if a test has put another state behind the group.
     private final @Nullable LogView logs;
@@ -126,6 +127,10 @@ public final class RaftGroupNode implements AutoCloseable {
 
     public MemberHealth health() {
         return health;
+    }
+
+    public FollowerProgress progress() {
+        return progress;
     }
 
     public Membership membership() {

@@ -49,7 +49,7 @@ public final class LinkProxy implements Closeable {
      * @param host address to listen on
      * @param target where connections are forwarded to
      */
-    LinkProxy(String host, InetSocketAddress target, long seed) throws IOException {
+    public LinkProxy(String host, InetSocketAddress target, long seed) throws IOException {
 
         this.random = new Random(seed);
         this.relay = new Relay(InetAddress.getByName(host), target, (near, far) -> {
@@ -67,12 +67,12 @@ public final class LinkProxy implements Closeable {
         return ability == Trouble.Delay.class || ability == Trouble.Corrupt.class;
     }
 
-    int port() {
+    public int port() {
         return relay.port();
     }
 
     /** Replaces the trouble of each direction; null for none. */
-    void set(@Nullable Trouble toTarget, @Nullable Trouble fromTarget) {
+    public void set(@Nullable Trouble toTarget, @Nullable Trouble fromTarget) {
         this.toTarget = toTarget;
         this.fromTarget = fromTarget;
     }

@@ -39,7 +39,7 @@ public final class SnapshotSources {
 
     public record Source(String id, String address) {}
 
-    /** Returns the preferred node first, and the leader last, because it has the most to do. */
+    /** Returns the preferred node first, then the other followers, the leader, which has the most to do, and the distant standbys. */
     public List<Source> list(Walnut walnut, String endpoints, String preferred) {
         if (node != null && node.contains(":")) {
             return List.of(new Source(node, node));
@@ -47,9 +47,11 @@ public final class SnapshotSources {
         ClusterStatus status = MemberSurvey.currentStatus(walnut, endpoints);
         List<Source> found = status.members().stream()
                 .filter(member -> node == null || node.equals(member.id()))
+                .sorted(Comparator.comparing(
+                                (ClusterStatus.Member member) -> !member.id().equals(preferred))
+                        .thenComparing(member -> member.role().equals("standby"))
+                        .thenComparing(member -> member.id().equals(status.leaderId())))
                 .map(member -> new Source(member.id(), member.clientAddress()))
-                .sorted(Comparator.comparing((Source source) -> !source.id.equals(preferred))
-                        .thenComparing(source -> source.id.equals(status.leaderId())))
                 .toList();
         if (found.isEmpty()) {
             throw new ParameterException(

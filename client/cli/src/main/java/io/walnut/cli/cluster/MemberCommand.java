@@ -188,6 +188,12 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
         @Option(names = "--learner", description = "Keep it a learner until 'walnut cluster promote'.")
         boolean learner;
 
+        @Option(
+                names = "--standby",
+                description =
+                        "Make it a standby: a learner in another region, to which no client is sent. See 'walnut takeover'.")
+        boolean standby;
+
         Add(Terminal terminal) {
             super(terminal);
         }
@@ -195,6 +201,18 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
         @Override
         List<Member> run(ClusterMembers members) throws InterruptedException {
             ClusterMembers.Node added = parse(node);
+            if (standby) {
+                List<Member> now = members.addStandby(added);
+                if (now.stream()
+                        .noneMatch(member ->
+                                member.id().equals(added.id()) && member.state().equals("standby"))) {
+                    fail(
+                            ExitCode.CONFLICT,
+                            added.id() + " is a member, but not a standby, because the leader runs an older release;"
+                                    + " upgrade all nodes, and repeat this command");
+                }
+                return now;
+            }
             return await(members, added.id(), learner ? members.addLearner(added) : members.add(added));
         }
     }
@@ -253,7 +271,7 @@ abstract class MemberCommand implements Callable<Integer>, PrintingCommand {
     @Command(
             name = "promote",
             mixinStandardHelpOptions = true,
-            description = "Give the vote to a learner or a drained member that has caught up.")
+            description = "Give the vote to a learner, a standby or a drained member that has caught up.")
     static final class Promote extends MemberCommand {
         @Parameters(paramLabel = "NODE", description = "Id of the member.")
         String id;

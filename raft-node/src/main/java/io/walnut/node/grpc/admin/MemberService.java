@@ -71,9 +71,20 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
                 id(request.getId()),
                 address("peer", request.getPeerAddress()),
                 address("client", request.getClientAddress()),
-                request.getLearner() ? Member.State.LEARNER : Member.State.JOINING,
+                state(request),
                 idOrEmpty(request.getReplaces()),
                 true);
+    }
+
+    private static Member.State state(AddMemberRequest request) throws ServiceException {
+        if (!request.getStandby()) {
+            return request.getLearner() ? Member.State.LEARNER : Member.State.JOINING;
+        }
+        if (!request.getReplaces().isEmpty()) {
+            throw ServiceException.invalid(
+                    "a standby cannot replace a member; add it, and then remove the other member");
+        }
+        return Member.State.STANDBY;
     }
 
     private static String idOrEmpty(String text) throws ServiceException {

@@ -12,6 +12,7 @@ import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.TransactionInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -58,6 +59,11 @@ public final class RestoredMember implements AutoCloseable {
     /** Returns the last entry so far, or -1. */
     public long index() {
         return wal.endLsn() - 1;
+    }
+
+    /** Returns the named logs as of {@link #index}. */
+    LogIndex logs() {
+        return state.index();
     }
 
     /** Appends and applies the next entry. */

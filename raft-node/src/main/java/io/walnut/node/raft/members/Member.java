@@ -18,7 +18,9 @@ public record Member(
         JOINING,
         LEARNER,
         /** Also reports that it is not ready. */
-        DRAINED;
+        DRAINED,
+        /** Follows from another region. Clients are not sent to it, and it can take over as the first member of a new cluster. */
+        STANDBY;
 
         public String text() {
             return name().toLowerCase(Locale.ROOT);
@@ -27,6 +29,10 @@ public record Member(
 
     public boolean votes() {
         return state == State.VOTER;
+    }
+
+    public boolean isStandby() {
+        return state == State.STANDBY;
     }
 
     Member as(State newState) {

@@ -55,6 +55,7 @@ record MemberList(long index, String history, long since, boolean solitary, List
         return switch (state) {
             case "joining" -> Member.State.JOINING;
             case "drained" -> Member.State.DRAINED;
+            case "standby" -> Member.State.STANDBY;
             default -> Member.State.LEARNER;
         };
     }

@@ -64,11 +64,18 @@ public final class MembershipChanges {
         return isInProgress(member) ? obstacles.getOrDefault(member.id(), "") : "";
     }
 
-    /** Adds a learner. A member with this id keeps its state and gets the new addresses. */
+    /** Adds a learner. A member with this id gets the new addresses, and keeps its state unless it is to become a standby. */
     public List<Member> add(Member wanted) throws ChangeRefusedException, SubmitException, InterruptedException {
         return change(now -> {
             Optional<Member> existing = now.find(wanted.id());
             Member added = existing.map(member -> member.atAddressesOf(wanted)).orElse(wanted);
+            if (wanted.isStandby()) {
+                if (added.votes()) {
+                    throw new ChangeRefusedException(added.id()
+                            + " is a voter; to make it a standby, run 'walnut cluster drain " + added.id() + "' first");
+                }
+                added = added.as(Member.State.STANDBY).replacing("");
+            }
             if (existing.isEmpty() && view.bootstrapsAlone()) {
                 throw new ChangeRefusedException(view.self + " " + Membership.BOOTSTRAPS_ALONE);
             }
@@ -88,7 +95,12 @@ public final class MembershipChanges {
             }
             if (!wanted.replaces().isEmpty()
                     && (existing.isEmpty() || now.find(wanted.replaces()).isPresent())) {
-                Member _ = require(now, wanted.replaces());
+                if (require(now, wanted.replaces()).isStandby()) {
+                    throw new ChangeRefusedException(
+                            wanted.replaces() + " is a standby, but its replacement would become a voter;"
+                                    + " add the new node with 'walnut cluster add --standby', and then remove "
+                                    + wanted.replaces());
+                }
                 if (!added.replaces().equals(wanted.replaces())) {
                     throw new ChangeRefusedException(
                             added.id() + " is a member already; give the new node an id of its own."
@@ -109,7 +121,13 @@ public final class MembershipChanges {
     }
 
     public List<Member> drain(String id) throws ChangeRefusedException, SubmitException, InterruptedException {
-        return change(now -> now.with(require(now, id).as(Member.State.DRAINED).replacing("")));
+        return change(now -> {
+            Member member = require(now, id);
+            if (member.isStandby()) {
+                throw new ChangeRefusedException(id + " is a standby and has no vote; you can stop it without a drain");
+            }
+            return now.with(member.as(Member.State.DRAINED).replacing(""));
+        });
     }
 
     /**
@@ -123,7 +141,7 @@ public final class MembershipChanges {
         if (to.isEmpty() ? !from.equals(view.self) : to.equals(view.self)) {
             return now.members();
         }
-        ChangeSafety safety = pollMembers(now);
+        ChangeSafety safety = pollMembers(now, now.voters());
         if (!to.isEmpty()) {
             if (!require(now, to).votes()) {
                 throw new ChangeRefusedException(to + " has no vote; run 'walnut cluster promote " + to + "' first");
@@ -178,7 +196,7 @@ public final class MembershipChanges {
         if (Set.copyOf(next.members()).equals(Set.copyOf(now.members()))) {
             return now.members();
         }
-        ChangeSafety safety = pollMembers(now);
+        ChangeSafety safety = pollMembers(now, next.voters());
         safety.requireSafe(now, next);
         if (!next.voters().contains(view.self)) {
             transferTo(next.voters(), safety);
@@ -246,13 +264,24 @@ public final class MembershipChanges {
                 null);
     }
 
-    /** Asks all members about their health. A member has caught up if it stores within a second what is committed now. */
-    private ChangeSafety pollMembers(MemberList now) throws SubmitException, InterruptedException {
-        MemberPoll poll = MemberPoll.of(view, now.ids());
+    /**
+     * Asks the members about their health. A member has caught up if it stores within a second what is committed now. A standby is
+     * asked only if it is among the next voters, so that a bad link to it delays no other change.
+     */
+    private ChangeSafety pollMembers(MemberList now, List<String> nextVoters)
+            throws SubmitException, InterruptedException {
+        List<String> standbys = now.members().stream()
+                .filter(Member::isStandby)
+                .map(Member::id)
+                .filter(id -> !nextVoters.contains(id))
+                .toList();
+        MemberPoll poll = MemberPoll.of(
+                view, now.ids().stream().filter(id -> !standbys.contains(id)).toList());
         long needed = view.committed();
         boolean _ = await(CATCH_UP_TIME, () -> behind(now, needed).stream().noneMatch(poll.reports()::containsKey));
         poll.reports().put(view.self, ownReport.get());
         ChangeSafety safety = ChangeSafety.of(poll, behind(now, needed));
+        standbys.forEach(id -> safety.unhealthy().put(id, "is a standby"));
         if (!view.division().getInfo().isLeaderReady()) {
             throw notLeader();
         }

@@ -38,6 +38,10 @@ public final class EntryTag {
         };
     }
 
+    public static boolean isConfiguration(long tag) {
+        return kind(tag) == LogEntryBodyCase.CONFIGURATIONENTRY;
+    }
+
     /** Whether a node may have written this tag. Other programs that use the WAL have tags of their own. */
     public static boolean isOfNode(long tag) {
         return term(tag) > 0 && kind(tag) != LogEntryBodyCase.LOGENTRYBODY_NOT_SET;

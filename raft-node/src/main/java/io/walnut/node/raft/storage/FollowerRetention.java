@@ -1,9 +1,14 @@
 package io.walnut.node.raft.storage;
 
 import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.apache.ratis.protocol.RaftPeerId;
 
 /**
@@ -24,7 +29,10 @@ public final class FollowerRetention {
     private record Follower(long index, long sinceNanos) {}
 
     private final Map<RaftPeerId, Follower> followers = new ConcurrentHashMap<>();
+    private final Set<RaftPeerId> cancelled = ConcurrentHashMap.newKeySet();
+    private final AtomicLong lastUnsendable = new AtomicLong(Long.MIN_VALUE);
     private final LongSupplier nanoTime;
+    private volatile List<Long> standbyIndexes = List.of();
 
     FollowerRetention(LongSupplier nanoTime) {
         this.nanoTime = nanoTime;
@@ -32,6 +40,7 @@ public final class FollowerRetention {
 
     /** Records that a snapshot ending at {@code index} is being sent. */
     public void began(RaftPeerId follower, long index) {
+        cancelled.remove(follower);
         followers.put(follower, new Follower(index, nanoTime.getAsLong()));
     }
 
@@ -52,20 +61,44 @@ public final class FollowerRetention {
 
     /** Forgets the follower, because nothing is sent to it any more. */
     public void ended(RaftPeerId follower) {
+        cancelled.remove(follower);
         followers.remove(follower);
     }
 
     /** Forgets the followers that need an entry which cannot be read, or its term. Only a newer snapshot helps them. */
     public void cannotSend(long index) {
+        lastUnsendable.accumulateAndGet(index, Math::max);
         followers.values().removeIf(follower -> follower.index <= index);
+    }
+
+    /** Also keeps the entries after these indexes, until the next call. See {@link StandbyRetention}. */
+    void keepForStandbys(Collection<Long> indexes) {
+        standbyIndexes = List.copyOf(indexes);
+    }
+
+    /** Forgets the follower if it is catching up from before {@code index}, and returns whether it was. */
+    boolean cancelBefore(RaftPeerId follower, long index) {
+        Follower known = followers.get(follower);
+        if (known == null || known.index >= index || !followers.remove(follower, known)) {
+            return false;
+        }
+        cancelled.add(follower);
+        return true;
+    }
+
+    /** Whether the transfer of a snapshot must end, because its links keep disk space that this member needs. */
+    public boolean isCancelled(RaftPeerId follower) {
+        return cancelled.contains(follower);
     }
 
     /** Returns the first entry to keep, or {@link Long#MAX_VALUE} if no follower needs any. */
     long firstKept() {
         long now = nanoTime.getAsLong();
-        return followers.values().stream()
+        Stream<Long> catchingUp = followers.values().stream()
                 .filter(follower -> now - follower.sinceNanos < LIMIT.toNanos())
-                .mapToLong(follower -> follower.index + 1)
+                .map(Follower::index);
+        return Stream.concat(catchingUp, standbyIndexes.stream().filter(index -> index > lastUnsendable.get()))
+                .mapToLong(index -> index + 1)
                 .min()
                 .orElse(Long.MAX_VALUE);
     }

@@ -3,6 +3,7 @@ package io.walnut.node.raft.transport;
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
@@ -13,14 +14,22 @@ import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.jspecify.annotations.Nullable;
 
 /** Refuses and logs the requests of nodes of another cluster, usually a mistake in the configuration, and those with a false sender. */
 public final class OtherClusters implements PeerCall.Interceptor {
     private final String nodeId;
     private final RaftGroupId groupId;
+    private final @Nullable RaftGroupId oldGroup;
     private final RateLimitedWarnings warnings = new RateLimitedWarnings(OtherClusters.class);
 
     public OtherClusters(String nodeId, RaftGroupId groupId) {
+        this(nodeId, groupId, null);
+    }
+
+    /** @param oldGroup the group whose standby this node was before a takeover, or null */
+    public OtherClusters(String nodeId, RaftGroupId groupId, @Nullable UUID oldGroup) {
+        this.oldGroup = oldGroup == null ? null : RaftGroupId.valueOf(oldGroup);
         this.nodeId = nodeId;
         this.groupId = groupId;
     }
@@ -41,6 +50,12 @@ public final class OtherClusters implements PeerCall.Interceptor {
         }
         if (header == null || header.getRaftGroupId().getId().equals(groupId.toByteString())) {
             return next.handle(call);
+        }
+        if (oldGroup != null && header.getRaftGroupId().getId().equals(oldGroup.toByteString())) {
+            return refuse(
+                    call,
+                    "belongs to the cluster from which " + nodeId + " has taken over; stop the members of that cluster."
+                            + " They can join the new one only with empty data directories");
         }
         return refuse(
                 call,

@@ -132,6 +132,9 @@ final class SnapshotInstallation {
     }
 
     private ByteString push(ByteString request) throws IOException, ExecutionException, InterruptedException {
+        if (appender.log != null && appender.log.catchingUp().isCancelled(appender.getFollowerId())) {
+            throw new IOException("this node needs the disk space of the snapshot, and continues with a newer one");
+        }
         appender.transport.snapshotThrottle.acquire(request.size());
         keepLaterEntries();
         Future<ByteString> answer = PeerRequests.call(

@@ -171,6 +171,14 @@ public final class VoteStore {
                         + " of group " + groupId);
     }
 
+    /** Throws if the directory of a stopped member belongs to another identity. */
+    public static void requireOwner(Path groupDirectory, UUID groupId, String peerId) throws IOException {
+        VoteFile copy = readCopy(groupDirectory.resolve(FILE_NAME));
+        if (copy != null && !(copy.groupId().equals(groupId) && copy.peerId().equals(peerId))) {
+            throw new IOException(foreign(groupDirectory, copy, groupId, peerId).finding() + "; correct node.id");
+        }
+    }
+
     /** Durably gives the vote of a stopped member to another identity. */
     public static void reassign(Path groupDirectory, UUID groupId, String peerId) throws IOException {
         VoteFile old = requireCopy(groupDirectory);

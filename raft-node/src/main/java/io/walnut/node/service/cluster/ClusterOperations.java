@@ -36,6 +36,10 @@ public final class ClusterOperations {
         public boolean votes() {
             return state.equals(Member.State.VOTER.text());
         }
+
+        public boolean isStandby() {
+            return state.equals(Member.State.STANDBY.text());
+        }
     }
 
     /**
@@ -143,7 +147,9 @@ public final class ClusterOperations {
         String ownRole = lower(status.role());
         List<NodeStatus.MemberProgress> members = new ArrayList<>();
         for (Member member : group.members()) {
-            String role = member.votes() ? roleOfVoter(member.id(), status) : lower(RaftStatus.Role.LEARNER);
+            String role = member.votes()
+                    ? roleOfVoter(member.id(), status)
+                    : (member.isStandby() ? Member.State.STANDBY : Member.State.LEARNER).text();
             if (member.id().equals(status.nodeId()) && status.healthy()) {
                 ownRole = role;
             }

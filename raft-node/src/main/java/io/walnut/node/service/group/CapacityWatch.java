@@ -56,7 +56,13 @@ public final class CapacityWatch implements AutoCloseable {
                 limits.put(id, fields.heapLimitBytes());
             }
         });
-        heap.heard(limits, group.members().stream().map(Member::id).toList());
+        // A standby with too small a heap raises its alarm, but does not limit the voters.
+        heap.heard(
+                limits,
+                group.members().stream()
+                        .filter(member -> !member.isStandby())
+                        .map(Member::id)
+                        .toList());
     }
 
     private void checkDisks() {

@@ -26,6 +26,7 @@ final class StateUpgrade {
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
+    private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
 
     private final RaftGroupNode group;
     private final GroupLeader leader;
@@ -35,6 +36,7 @@ final class StateUpgrade {
     private final Map<String, Integer> versions = new HashMap<>();
 
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null);
+    private long nextWarningNanos = System.nanoTime();
 
     StateUpgrade(RaftGroupNode group, GroupLeader leader, String nodeId) {
         this.group = group;
@@ -92,9 +94,26 @@ final class StateUpgrade {
             version = Math.min(
                     version, answering.containsKey(id) ? reported : Math.min(reported, LogIndex.SETTINGS_VERSION));
         }
+        if (group.logs().version() < neededVersion && System.nanoTime() - nextWarningNanos >= 0) {
+            warnOfStandbys(neededVersion, answering);
+        }
         if (group.logs().version() < version && upgrade.isDone()) {
             LOG.info("all nodes support version {} of the state; switching to it", version);
             upgrade = leader.submit(new Command.Upgrade(version));
+        }
+    }
+
+    private void warnOfStandbys(int version, Map<String, FollowerFields> answering) {
+        for (Member member : group.members()) {
+            FollowerFields fields = answering.get(member.id());
+            if (member.isStandby() && (fields == null || fields.stateVersion() < version)) {
+                LOG.warn(
+                        "node={}: the switch to version {} of the state waits for standby {}; if this lasts, start, upgrade or remove that node",
+                        nodeId,
+                        version,
+                        member.id());
+                nextWarningNanos = System.nanoTime() + WARNING_INTERVAL.toNanos();
+            }
         }
     }
 }

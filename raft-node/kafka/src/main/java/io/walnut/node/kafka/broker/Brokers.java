@@ -20,7 +20,7 @@ public final class Brokers implements AutoCloseable {
     /**
      * The brokers as this node knows them at one moment. All lists are sorted by broker id.
      *
-     * @param nodes the reachable members that have the port in question, learners included
+     * @param nodes the reachable members that have the port in question, including learners but not standbys
      * @param leader one of {@code nodes}; empty if no leader is known or if it does not have that port
      * @param leaderEpoch the term
      * @param replicas the voters, reachable or not
@@ -63,6 +63,9 @@ public final class Brokers implements AutoCloseable {
         List<Integer> inSync = new ArrayList<>();
         Optional<Node> leader = Optional.empty();
         for (MemberEntry member : cluster.members()) {
+            if (member.isStandby()) {
+                continue; // clients send requests for metadata to any broker that they know
+            }
             int id = BrokerIds.of(member.id());
             if (member.votes()) {
                 replicas.add(id);
