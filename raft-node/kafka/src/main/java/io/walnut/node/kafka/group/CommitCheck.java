@@ -3,8 +3,11 @@ package io.walnut.node.kafka.group;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ServiceException;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
+import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.InvalidCommitOffsetSizeException;
@@ -24,24 +27,49 @@ final class CommitCheck {
     private final CallContext call;
     private final String group;
     private final Map<String, Topic> found;
+    private final Refusals refusals;
     private long batchBytes;
 
+    /** Adds the error of a partition to the response. */
+    @FunctionalInterface
+    interface Refusals {
+        void add(Uuid topicId, String topic, int partition, Errors error);
+    }
+
     CommitCheck(
-            GroupAccess access, EmbeddedCoordinator coordinator, CallContext call, String group, Stream<String> topics)
+            GroupAccess access,
+            EmbeddedCoordinator coordinator,
+            CallContext call,
+            String group,
+            Stream<String> topics,
+            Refusals refusals)
             throws ServiceException {
         this.access = access;
         this.coordinator = coordinator;
         this.call = call;
         this.group = group;
+        this.refusals = refusals;
         this.found = access.findTopics(call, topics);
     }
 
     /**
-     * Returns why an offset cannot be committed.
+     * Removes the offsets that cannot be committed, and reports each of them. The two kinds of request share no type for an offset.
      *
      * @throws InvalidCommitOffsetSizeException if the offsets so far do not fit into one batch
      */
-    Errors check(String topic, int partition, @Nullable String metadata) {
+    <P> void removeRefused(
+            String topic, List<P> offsets, ToIntFunction<P> partitionOf, Function<P, @Nullable String> metadataOf) {
+        offsets.removeIf(offset -> {
+            int partition = partitionOf.applyAsInt(offset);
+            Errors error = check(topic, partition, metadataOf.apply(offset));
+            if (error != Errors.NONE) {
+                refusals.add(Uuid.ZERO_UUID, topic, partition, error);
+            }
+            return error != Errors.NONE;
+        });
+    }
+
+    private Errors check(String topic, int partition, @Nullable String metadata) {
         Errors error = access.checkOffset(call, found, topic, partition);
         if (error != Errors.NONE) {
             return error;

@@ -18,6 +18,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.message.OffsetCommitRequestData;
+import org.apache.kafka.common.message.OffsetCommitRequestData.OffsetCommitRequestPartition;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestGroup;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopics;
 import org.apache.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseGroup;
@@ -60,21 +61,20 @@ final class OffsetApi {
         CallContext call = request.call();
         access.admitConsumer(call, data.groupId());
         EmbeddedCoordinator coordinator = groups.coordinator();
+        var response = OffsetCommitResponse.newBuilder(false);
         var offsets = new CommitCheck(
                 access,
                 coordinator,
                 call,
                 data.groupId(),
-                data.topics().stream().map(topic -> topic.name()));
-        var response = OffsetCommitResponse.newBuilder(false);
+                data.topics().stream().map(topic -> topic.name()),
+                response::addPartition);
         for (var topic : data.topics()) {
-            topic.partitions().removeIf(partition -> {
-                Errors error = offsets.check(topic.name(), partition.partitionIndex(), partition.committedMetadata());
-                if (error != Errors.NONE) {
-                    response.addPartition(Uuid.ZERO_UUID, topic.name(), partition.partitionIndex(), error);
-                }
-                return error != Errors.NONE;
-            });
+            offsets.removeRefused(
+                    topic.name(),
+                    topic.partitions(),
+                    OffsetCommitRequestPartition::partitionIndex,
+                    OffsetCommitRequestPartition::committedMetadata);
         }
         data.topics().removeIf(topic -> topic.partitions().isEmpty());
         data.topics().forEach(topic -> topic.setTopicId(offsets.topicId(topic.name())));

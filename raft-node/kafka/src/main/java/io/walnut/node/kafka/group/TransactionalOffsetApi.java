@@ -11,10 +11,10 @@ import io.walnut.node.service.ServiceOperation;
 import io.walnut.node.service.TransactionOperations;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.TransactionInfo;
-import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.message.AddOffsetsToTxnRequestData;
 import org.apache.kafka.common.message.AddOffsetsToTxnResponseData;
 import org.apache.kafka.common.message.TxnOffsetCommitRequestData;
+import org.apache.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestPartition;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AddOffsetsToTxnRequest;
@@ -60,21 +60,20 @@ final class TransactionalOffsetApi {
         authorize(call, data.transactionalId(), data.groupId());
         EmbeddedCoordinator coordinator = groups.coordinator();
         verify(call, data.transactionalId(), producer).maybeThrow();
+        var response = TxnOffsetCommitResponse.newBuilder(false);
         var offsets = new CommitCheck(
                 access,
                 coordinator,
                 call,
                 data.groupId(),
-                data.topics().stream().map(topic -> topic.name()));
-        var response = TxnOffsetCommitResponse.newBuilder(false);
+                data.topics().stream().map(topic -> topic.name()),
+                response::addPartition);
         for (var topic : data.topics()) {
-            topic.partitions().removeIf(partition -> {
-                Errors error = offsets.check(topic.name(), partition.partitionIndex(), partition.committedMetadata());
-                if (error != Errors.NONE) {
-                    response.addPartition(Uuid.ZERO_UUID, topic.name(), partition.partitionIndex(), error);
-                }
-                return error != Errors.NONE;
-            });
+            offsets.removeRefused(
+                    topic.name(),
+                    topic.partitions(),
+                    TxnOffsetCommitRequestPartition::partitionIndex,
+                    TxnOffsetCommitRequestPartition::committedMetadata);
         }
         data.topics().removeIf(topic -> topic.partitions().isEmpty());
         data.topics().forEach(topic -> topic.setTopicId(offsets.topicId(topic.name())));
