@@ -29,6 +29,7 @@ x-environment: &environment
   # The ports are published on loopback only. docs/operate/install.md shows how to turn on TLS.
   WALNUT_TLS_ALLOW_PLAINTEXT: "true"
   WALNUT_HTTP_CONSOLE: all
+  WALNUT_REST_PORT: "7425"
   # Kafka clients in other containers use n1:7423. Those on this machine use 127.0.0.1:7423, which leads to the external port.
   WALNUT_KAFKA_PORT: "7423"
   WALNUT_KAFKA_EXTERNAL_PORT: "7424"
@@ -37,17 +38,17 @@ services:
   n1:
     <<: *node
     environment: {<<: *environment, WALNUT_NODE_ID: n1, WALNUT_KAFKA_EXTERNAL_ADDRESS: "127.0.0.1:7423"}
-    ports: ["127.0.0.1:7420:7420", "127.0.0.1:7422:7422", "127.0.0.1:7423:7424"]
+    ports: ["127.0.0.1:7420:7420", "127.0.0.1:7422:7422", "127.0.0.1:7423:7424", "127.0.0.1:7425:7425"]
     volumes: ["n1:/var/lib/walnut"]
   n2:
     <<: *node
     environment: {<<: *environment, WALNUT_NODE_ID: n2, WALNUT_KAFKA_EXTERNAL_ADDRESS: "127.0.0.1:7433"}
-    ports: ["127.0.0.1:7430:7420", "127.0.0.1:7432:7422", "127.0.0.1:7433:7424"]
+    ports: ["127.0.0.1:7430:7420", "127.0.0.1:7432:7422", "127.0.0.1:7433:7424", "127.0.0.1:7435:7425"]
     volumes: ["n2:/var/lib/walnut"]
   n3:
     <<: *node
     environment: {<<: *environment, WALNUT_NODE_ID: n3, WALNUT_KAFKA_EXTERNAL_ADDRESS: "127.0.0.1:7443"}
-    ports: ["127.0.0.1:7440:7420", "127.0.0.1:7442:7422", "127.0.0.1:7443:7424"]
+    ports: ["127.0.0.1:7440:7420", "127.0.0.1:7442:7422", "127.0.0.1:7443:7424", "127.0.0.1:7445:7425"]
     volumes: ["n3:/var/lib/walnut"]
 
   prometheus:

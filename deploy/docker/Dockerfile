@@ -17,8 +17,8 @@ ENV PATH=/opt/walnut/bin:${PATH} \
     WALNUT_HEAP=auto
 USER 7420:7420
 VOLUME /var/lib/walnut
-# clients, peers, health and metrics, Kafka clients (with WALNUT_KAFKA_PORT=7423)
-EXPOSE 7420 7421 7422 7423
+# clients, peers, health and metrics, Kafka clients (with WALNUT_KAFKA_PORT=7423), records over HTTP (with WALNUT_REST_PORT=7425)
+EXPOSE 7420 7421 7422 7423 7425
 HEALTHCHECK --interval=10s --timeout=5s --start-period=10m CMD ["walnut-ready"]
 ENTRYPOINT ["walnut"]
 CMD ["server"]

@@ -26,6 +26,11 @@ ports:
   http: 7422
   kafka: 7423
   kafkaExternal: 7424
+  rest: 7425
+
+# Records over HTTP, at the clients' service. To allow web pages, set rest: {origins: "https://shop.example.com"} under `config`.
+rest:
+  enabled: false
 
 # The port for Kafka clients. Its other settings go under `config`, e.g. kafka: {partitions: 6}.
 kafka:
@@ -53,7 +58,7 @@ external:
 # Limits who may connect to the pods. Only the nodes reach the peer port.
 networkPolicy:
   enabled: false
-  # Who reaches the client and Kafka ports, like `from` in a NetworkPolicy. Empty = the pods of this namespace.
+  # Who reaches the client, REST and Kafka ports, like `from` in a NetworkPolicy. Empty = the pods of this namespace.
   clientsFrom: []
   # The same for the HTTP port, which has the metrics and the console.
   httpFrom: []

@@ -53,10 +53,10 @@ The defaults of values.yaml are repeated here, because `helm upgrade --reuse-val
 {{- end }}
 {{- end }}
 
-{{- /* A release from before TLS keeps its configuration, which an older image can read, unless quotas or Kafka make it a new one. */}}
+{{- /* A release from before TLS keeps its configuration, which an older image can read, unless quotas or new ports make it a new one. */}}
 {{- dict
     "secure" $secure
-    "allowPlaintext" (or (eq $enabled "false") (dig "tls" "allow-plaintext" false $installed) (.Values.kafka).enabled (hasKey .Values.config "quota"))
+    "allowPlaintext" (or (eq $enabled "false") (dig "tls" "allow-plaintext" false $installed) (.Values.kafka).enabled (.Values.rest).enabled (hasKey .Values.config "quota"))
     "nodeSecret" ($tls.existingSecret | default (print $name "-tls"))
     "adminSecret" (coalesce $tls.adminSecret $tls.existingSecret (print $name "-admin"))
     "accessSecret" (ternary $access.existingSecret (print $name "-access") (empty $access.rules))

@@ -14,6 +14,13 @@ data:
         "client" (dict "port" .Values.ports.client)
         "peer" (dict "port" .Values.ports.peer)
         "http" (dict "port" .Values.ports.http) }}
+    {{- with include "walnut.restPort" . }}
+    {{- $_ := set $base "rest" (dict "port" (int .)) }}
+    {{- /* Without TLS, a node accepts only the host names that it knows. */}}
+    {{- $name := include "walnut.name" $ }}
+    {{- $qualified := print $name "." $.Release.Namespace }}
+    {{- $_ := set $base.http "hosts" (list $name $qualified (print $qualified ".svc") (print $name "." (include "walnut.domain" $)) | join ",") }}
+    {{- end }}
     {{- with (include "walnut.kafka" . | fromYaml).port }}
     {{- $_ := set $base "kafka" (dict "port" .) }}
     {{- end }}

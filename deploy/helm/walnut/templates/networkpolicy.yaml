@@ -21,7 +21,7 @@ spec:
             matchLabels:
               {{- include "walnut.selector" . | nindent 14 }}
     - ports:
-        {{- range list .Values.ports.client $kafka.port $kafka.externalPort | compact }}
+        {{- range list .Values.ports.client $kafka.port $kafka.externalPort (include "walnut.restPort" .) | compact }}
         - port: {{ . }}
         {{- end }}
       from:

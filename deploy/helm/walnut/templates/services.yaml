@@ -36,6 +36,9 @@ spec:
     {{- with $kafka.port }}
     - {name: kafka, port: {{ . }}, targetPort: kafka}
     {{- end }}
+    {{- with include "walnut.restPort" . }}
+    - {name: rest, port: {{ . }}, targetPort: rest}
+    {{- end }}
 {{- with .Values.external }}
 {{- if .enabled }}
 {{- $external := . }}

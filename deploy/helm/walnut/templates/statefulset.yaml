@@ -136,6 +136,9 @@ spec:
             - {name: client, containerPort: {{ .Values.ports.client }}}
             - {name: peer, containerPort: {{ .Values.ports.peer }}}
             - {name: http, containerPort: {{ .Values.ports.http }}}
+            {{- with include "walnut.restPort" . }}
+            - {name: rest, containerPort: {{ . }}}
+            {{- end }}
             {{- with $kafka.port }}
             - {name: kafka, containerPort: {{ . }}}
             {{- end }}

@@ -15,6 +15,8 @@ cluster:
 tls:
   dir: /etc/walnut/tls        # ca.crt, tls.crt and tls.key of this node: see docs/operate/security.md
   # allow-plaintext: true     # instead of dir, if everyone who reaches the ports may do everything
+# rest:
+#   port: 7425                # for records over HTTP
 # kafka:
 #   port: 7423                # for Kafka clients; set it on all nodes
 # access:

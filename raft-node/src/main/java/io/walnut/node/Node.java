@@ -17,6 +17,8 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Seeds;
 import io.walnut.node.raft.transport.Peer;
+import io.walnut.node.rest.RestApi;
+import io.walnut.node.rest.wire.RestPort;
 import io.walnut.node.security.AccessControl;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.service.NodeService;
@@ -51,7 +53,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node, which consists of the data directory, the Raft group, the service layer, and the gRPC, Kafka and HTTP ports. They are
+ * A node, which consists of the data directory, the Raft group, the service layer, and the gRPC, REST, Kafka and HTTP ports. They are
  * opened in this order and closed in reverse.
  */
 public final class Node implements AutoCloseable {
@@ -101,6 +103,7 @@ public final class Node implements AutoCloseable {
         requireFree(config, "client.port", config.ports().client());
         requireFree(config, "peer.port", config.ports().peer());
         requireFree(config, "http.port", config.ports().http());
+        requireFree(config, "rest.port", config.rest().port());
         requireFree(config, "kafka.port", config.kafka().port());
         requireFree(config, "kafka.external-port", config.kafka().externalPort());
         return CriticalSection.call(() -> open(config, member, false, onFailure));
@@ -161,8 +164,16 @@ public final class Node implements AutoCloseable {
             if (embedded) {
                 return node;
             }
+            ForwardedCalls forwarded = new ForwardedCalls(group, toLeader, access);
+            RestApi rest = new RestApi(config, service, cluster, forwarded, metrics);
+            if (config.rest().port() != 0) {
+                var address =
+                        new InetSocketAddress(config.bindHost(), config.rest().port());
+                opened.push(RestPort.open(address, RestPort.Limits.of(config), rest, access, metrics));
+                opened.push(rest::drain);
+                LOG.info("node={} rest={}: serving records over HTTP", config.nodeId(), address.getPort());
+            }
             if (config.kafka().port() != 0) {
-                ForwardedCalls forwarded = new ForwardedCalls(group, toLeader, access);
                 KafkaModule.load()
                         .start(
                                 new KafkaModule.NodeParts(config, service, cluster, forwarded, access, metrics),

@@ -58,7 +58,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule protocolsDoNotReachPastTheServiceLayer = noClasses()
             .that()
-            .resideInAnyPackage("io.walnut.node.grpc", "io.walnut.node.http..")
+            .resideInAnyPackage("io.walnut.node.grpc", "io.walnut.node.http..", "io.walnut.node.rest..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(
@@ -80,6 +80,7 @@ class ArchitectureTest {
             .resideInAnyPackage(
                     "io.walnut.node.grpc..",
                     "io.walnut.node.http..",
+                    "io.walnut.node.rest..",
                     "io.walnut.node.net..",
                     "io.walnut.protocol..",
                     "io.grpc..",
@@ -109,6 +110,7 @@ class ArchitectureTest {
             .resideOutsideOfPackages(
                     "io.walnut.node.net",
                     "io.walnut.node.http",
+                    "io.walnut.node.rest.wire",
                     "io.walnut.node.grpc",
                     "io.walnut.node.raft.entry",
                     "io.walnut.node.raft.transport.wire")

@@ -34,6 +34,7 @@ public record NodeConfig(
         boolean overrideAddresses,
         Ports ports,
         ConsoleConfig console,
+        RestConfig rest,
         KafkaConfig kafka,
         long segmentBytes,
         int openSegments,
@@ -146,6 +147,7 @@ public record NodeConfig(
                         peerPort(values, nodeId, peers),
                         get(values, Settings.HTTP_PORT)),
                 ConsoleConfig.of(values),
+                RestConfig.of(values),
                 KafkaConfig.of(values),
                 get(values, Settings.SEGMENT_SIZE),
                 get(values, Settings.OPEN_SEGMENTS),
@@ -210,6 +212,7 @@ public record NodeConfig(
             throw new ConfigException("client.port, peer.port and http.port must differ; found " + ports.client() + ", "
                     + ports.peer() + " and " + ports.http());
         }
+        rest.requireDistinctPort(ports, kafka);
         if (kafka.enabled()) {
             kafka.requireDistinctPorts(ports);
             Optional<String> clash = BrokerIds.clash(nodeId, ids);

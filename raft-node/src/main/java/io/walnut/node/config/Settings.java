@@ -58,7 +58,14 @@ final class Settings {
             "http.hosts",
             "none",
             ConsoleConfig::parseHosts,
-            "further host names, separated by commas, by which browsers may reach the console without TLS");
+            "further host names, separated by commas, by which clients may reach the console and rest.port without TLS");
+    static final Setting<Integer> REST_PORT =
+            new Setting<>("rest.port", "0", integer(0, 65_535), "port for records over HTTP, usually 7425; 0 for none");
+    static final Setting<Set<String>> REST_ORIGINS = new Setting<>(
+            "rest.origins",
+            "none",
+            RestConfig::parseOrigins,
+            "origins, separated by commas, whose web pages may use rest.port");
     static final Setting<Integer> KAFKA_PORT =
             new Setting<>("kafka.port", "0", integer(0, 65_535), "port for Kafka clients, usually 7423; 0 for none");
     static final Setting<Optional<String>> KAFKA_ADDRESS = new Setting<>(
@@ -257,6 +264,7 @@ final class Settings {
     static final List<Setting<?>> ADDED_LATER = List.of(
             CONSOLE,
             HTTP_HOSTS,
+            REST_PORT,
             KAFKA_PORT,
             CLIENT_BYTES,
             CLIENT_REQUESTS,
@@ -286,6 +294,8 @@ final class Settings {
             HTTP_PORT,
             CONSOLE,
             HTTP_HOSTS,
+            REST_PORT,
+            REST_ORIGINS,
             KAFKA_PORT,
             KAFKA_ADDRESS,
             KAFKA_EXTERNAL_PORT,

@@ -88,6 +88,11 @@ public enum Metric {
     WALNUT_TAILS_OPEN(CLIENTS, GAUGE, "Open tail calls."),
     WALNUT_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the client port."),
     WALNUT_CONNECTIONS_HELD_BYTES(CLIENTS, GAUGE, "Memory held by waiting requests and unread answers."),
+    WALNUT_REST_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the REST port."),
+    WALNUT_REST_HELD_BYTES(CLIENTS, GAUGE, "Memory held by large REST requests and unread responses."),
+    WALNUT_REST_REQUESTS_TOTAL(CLIENTS, COUNTER, "Requests to the REST port."),
+    WALNUT_REST_FORWARDED_TOTAL(CLIENTS, COUNTER, "Attempts to forward a REST request to the leader."),
+    WALNUT_REST_DISCONNECTS_TOTAL(CLIENTS, COUNTER, "REST connections closed because of a stalled transfer."),
     WALNUT_KAFKA_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the Kafka ports."),
     WALNUT_KAFKA_HELD_BYTES(CLIENTS, GAUGE, "Memory held by large Kafka requests and unread answers."),
     WALNUT_KAFKA_GROUPS_HEAP_BYTES(

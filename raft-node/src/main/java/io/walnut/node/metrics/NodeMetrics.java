@@ -49,6 +49,11 @@ public final class NodeMetrics {
     public final Counter auditDropped = counter(Metric.WALNUT_AUDIT_DROPPED_TOTAL);
     public final Counter leaderChanges = counter(Metric.WALNUT_LEADER_CHANGES_TOTAL);
 
+    public final Counter restRequests = counter(Metric.WALNUT_REST_REQUESTS_TOTAL);
+    public final Counter restForwarded = counter(Metric.WALNUT_REST_FORWARDED_TOTAL);
+    public final Counter restDisconnects = counter(Metric.WALNUT_REST_DISCONNECTS_TOTAL);
+    public final LongAdder restConnections = new LongAdder();
+    public final LongAdder restHeldBytes = new LongAdder();
     public final Counter kafkaRequests = counter(Metric.WALNUT_KAFKA_REQUESTS_TOTAL);
     public final Counter kafkaDisconnects = counter(Metric.WALNUT_KAFKA_DISCONNECTS_TOTAL);
     public final LongAdder kafkaConnections = new LongAdder();
@@ -81,6 +86,8 @@ public final class NodeMetrics {
     public NodeMetrics(Tracing tracing) {
         this.tracing = tracing;
         gauge(Metric.WALNUT_TAILS_OPEN, tails::sum);
+        gauge(Metric.WALNUT_REST_CONNECTIONS_OPEN, restConnections::sum);
+        gauge(Metric.WALNUT_REST_HELD_BYTES, restHeldBytes::sum);
         gauge(Metric.WALNUT_KAFKA_CONNECTIONS_OPEN, kafkaConnections::sum);
         gauge(Metric.WALNUT_KAFKA_HELD_BYTES, kafkaHeldBytes::sum);
         gauge(

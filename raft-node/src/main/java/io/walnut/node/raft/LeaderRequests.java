@@ -25,7 +25,7 @@ public final class LeaderRequests {
         PeerCall.Interceptor answers = PeerRequests.serve(REQUEST, (_, request) -> {
             Responder current = responder;
             if (current == null) {
-                throw new IOException("it is starting, or kafka.port is not set there");
+                throw new IOException("it is starting");
             }
             return ByteString.copyFrom(current.answer(request.toByteArray()));
         });

@@ -32,8 +32,8 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
         if (settings.firstPort() != 0) {
             for (NodeLayout node : NodeLayout.onPortsFrom(settings.firstPort(), absolute, settings.nodes())) {
                 node.requireFreePorts();
-                if (settings.choosesKafkaPorts()) {
-                    node.requireFree(node.usualKafkaPort());
+                for (String key : settings.portsToChoose()) {
+                    node.requireFree(node.usualPort(key));
                 }
             }
         }
@@ -63,10 +63,9 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
         for (NodeLayout node : nodes) {
             Files.createDirectories(node.directory());
             Map<String, Object> config = new HashMap<>(settings.config());
-            if (settings.choosesKafkaPorts()) {
+            for (String key : settings.portsToChoose()) {
                 config.put(
-                        ConfigFile.KAFKA_PORT,
-                        settings.firstPort() == 0 ? FreePorts.onLoopback(1).getFirst() : node.usualKafkaPort());
+                        key, settings.firstPort() == 0 ? FreePorts.onLoopback(1).getFirst() : node.usualPort(key));
             }
             ConfigFile.write(node, nodes, clusterId, config);
         }

@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class ConfigFile {
     static final String NAME = "walnut.yaml";
     static final String KAFKA_PORT = "kafka.port";
+    static final String REST_PORT = "rest.port";
     private static final String DATA = "data";
     private static final Pattern DATA_DIR_LINE = Pattern.compile("(?m)^(\\s*data-dir:).*$");
     private static final ObjectMapper YAML =
@@ -142,9 +143,9 @@ final class ConfigFile {
         return find(node, key).textValue();
     }
 
-    /** Returns 0 if the node has no Kafka port. */
-    static int kafkaPort(NodeLayout node) throws IOException {
-        return find(node, KAFKA_PORT).asInt();
+    /** Returns the value of {@link #KAFKA_PORT} or {@link #REST_PORT}, or 0 if that port is off. */
+    static int optionalPort(NodeLayout node, String key) throws IOException {
+        return find(node, key).asInt();
     }
 
     private static JsonNode find(NodeLayout node, String key) throws IOException {

@@ -88,8 +88,16 @@ public final class LocalCluster implements AutoCloseable {
             return with(ConfigFile.KAFKA_PORT, CHOSEN_PORT);
         }
 
-        boolean choosesKafkaPorts() {
-            return CHOSEN_PORT.equals(config.get(ConfigFile.KAFKA_PORT));
+        /** Turns on the REST port of each node: 5 above its client port, or a free one if {@link #firstPort} is 0. */
+        public Settings rest() {
+            return with(ConfigFile.REST_PORT, CHOSEN_PORT);
+        }
+
+        List<String> portsToChoose() {
+            return NodeLayout.OPTIONAL_PORTS.keySet().stream()
+                    .filter(key -> CHOSEN_PORT.equals(config.get(key)))
+                    .sorted()
+                    .toList();
         }
 
         /** Adds a value to the configuration of every node, by its dotted key, such as {@code wal.segment-size}. */
@@ -157,9 +165,11 @@ public final class LocalCluster implements AutoCloseable {
         for (NodeLayout node : files.nodes()) {
             if (!running(node.id())) {
                 node.requireFreePorts();
-                int kafkaPort = ConfigFile.kafkaPort(node);
-                if (kafkaPort != 0) {
-                    node.requireFree(kafkaPort);
+                for (String key : NodeLayout.OPTIONAL_PORTS.keySet()) {
+                    int port = ConfigFile.optionalPort(node, key);
+                    if (port != 0) {
+                        node.requireFree(port);
+                    }
                 }
             }
         }
@@ -194,12 +204,17 @@ public final class LocalCluster implements AutoCloseable {
     public String kafkaEndpoints() throws IOException {
         var endpoints = new ArrayList<String>();
         for (NodeLayout node : nodes()) {
-            int port = ConfigFile.kafkaPort(node);
+            int port = ConfigFile.optionalPort(node, ConfigFile.KAFKA_PORT);
             if (port != 0) {
                 endpoints.add(node.host() + ":" + port);
             }
         }
         return String.join(",", endpoints);
+    }
+
+    /** Returns the REST port of a node, or 0 if it is off. */
+    public int restPort(String id) throws IOException {
+        return ConfigFile.optionalPort(node(id), ConfigFile.REST_PORT);
     }
 
     /** Returns a builder of a client. After a start with {@link Settings#tls}, that is the admin. */

@@ -8,6 +8,8 @@ import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 
 /**
  * The directories, ports and launcher of one node of a local cluster.
@@ -32,9 +34,13 @@ public record NodeLayout(
         int httpPort,
         List<String> launcher) {
     static final String OUTPUT_FILE = "node.log";
+
+    /** The keys of the ports that may be off, and their usual distances from the client port. */
+    static final Map<String, Integer> OPTIONAL_PORTS = Map.of(ConfigFile.KAFKA_PORT, 3, ConfigFile.REST_PORT, 5);
+
     private static final String LOOPBACK = "127.0.0.1";
     private static final int PORTS_PER_NODE = 3;
-    private static final int KAFKA_PORT_OFFSET = 3;
+
     private static final int PORT_STEP = 10;
 
     /** The highest first port at which the last node of the largest cluster still has valid ports. */
@@ -99,9 +105,9 @@ public record NodeLayout(
         }
     }
 
-    /** Returns the Kafka port of a node that {@link #onPortsFrom} has laid out. */
-    int usualKafkaPort() {
-        return clientPort + KAFKA_PORT_OFFSET;
+    /** Returns an optional port of a node that {@link #onPortsFrom} has laid out. */
+    int usualPort(String key) {
+        return clientPort + Objects.requireNonNull(OPTIONAL_PORTS.get(key));
     }
 
     void requireFree(int port) throws IOException {

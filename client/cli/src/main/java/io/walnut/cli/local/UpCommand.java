@@ -99,8 +99,11 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private LocalCluster create() throws IOException {
-        var settings =
-                LocalCluster.Settings.ofNodes(nodes).firstPort(port).heap(heap).kafka();
+        var settings = LocalCluster.Settings.ofNodes(nodes)
+                .firstPort(port)
+                .heap(heap)
+                .kafka()
+                .rest();
         settings = settings.with("http.console", "all"); // its ports are on loopback, and whoever has one has all
         if (certs != null) {
             ClusterCertificates given = new ClusterCertificates(certs);
@@ -121,6 +124,15 @@ public final class UpCommand implements Callable<Integer> {
         if (wanted != null && !wanted.toAbsolutePath().normalize().toString().equals(ConfigFile.value(node, key))) {
             throw wrong("the cluster in " + directory + " was not created with this " + option + "; set " + key
                     + " in the walnut.yaml of each node, or choose another --dir");
+        }
+    }
+
+    private static void printRest(LocalCluster cluster, PrintWriter out) throws IOException {
+        NodeLayout node = cluster.nodes().getFirst();
+        int port = cluster.restPort(node.id());
+        if (port != 0) {
+            out.println("for records over HTTP: " + (ConfigFile.tls(node).isPresent() ? "https" : "http") + "://"
+                    + node.host() + ":" + port + "/v1/logs");
         }
     }
 
@@ -223,6 +235,7 @@ public final class UpCommand implements Callable<Integer> {
         if (notReady.isEmpty()) {
             printCredentials(cluster, out);
             printKafka(cluster, out);
+            printRest(cluster, out);
             printConsole(cluster.nodes().getFirst(), out);
             out.println("to see its state: " + status);
             out.println("to stop it: " + program + " down"

@@ -22,7 +22,7 @@ class UpCommandTest {
     @Test
     void nodesThatStartSlowlyAreLeftToStartAndFoundAgain() throws Exception {
         String cluster = directory.resolve("cluster").toString();
-        String port = Integer.toString(FreePorts.onLoopback(4).getFirst());
+        String port = Integer.toString(FreePorts.onLoopback(6).getFirst());
         UpCommand hurried = new UpCommand();
         hurried.startTimeout = Duration.ZERO;
         try {
@@ -39,6 +39,7 @@ class UpCommandTest {
                     .contains(
                             "n1  client 127.0.0.1:" + port,
                             "bootstrap.servers=127.0.0.1:" + (Integer.parseInt(port) + 3),
+                            "for records over HTTP: http://127.0.0.1:" + (Integer.parseInt(port) + 5) + "/v1/logs",
                             "to watch it in a browser: http://127.0.0.1:" + (Integer.parseInt(port) + 2) + "/");
         } finally {
             Ended down = run(new DownCommand(), "--dir", cluster);

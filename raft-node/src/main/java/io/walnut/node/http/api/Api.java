@@ -71,19 +71,9 @@ public final class Api {
                                 new ClusterRoutes(config, cluster, poll).all(),
                                 new LogRoutes(service.logs(), service.reads()).all())
                         .toList(),
-                new Origins(
-                        config.security().tls().isPresent(),
-                        host -> console.hosts().contains(host)
-                                || host.equalsIgnoreCase(config.bindHost())
-                                || isHostOfMember(host, cluster)),
+                Origins.of(config, cluster),
                 console.shows() == ConsoleConfig.Shows.ALL,
                 TIMEOUT);
-    }
-
-    private static boolean isHostOfMember(String host, ClusterOperations cluster) {
-        return cluster.members().stream()
-                .flatMap(member -> Stream.of(member.clientAddress(), member.peerAddress()))
-                .anyMatch(address -> address.regionMatches(true, 0, host + ":", 0, host.length() + 1));
     }
 
     /** Blocks for at most five seconds. */

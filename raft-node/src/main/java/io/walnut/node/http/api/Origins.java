@@ -2,10 +2,14 @@ package io.walnut.node.http.api;
 
 import static io.walnut.node.http.api.ApiException.quoted;
 
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.service.cluster.ClusterOperations;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,9 +20,23 @@ import org.jspecify.annotations.Nullable;
  *
  * @param known accepts the names of this node, in lower case
  */
-record Origins(boolean usesTls, Predicate<String> known) {
+public record Origins(boolean usesTls, Predicate<String> known) {
     private static final Pattern HOST = Pattern.compile("(\\[[0-9a-f:.]+]|[a-z0-9._-]+)(?::[0-9]{1,5})?");
     private static final Pattern UNSPOOFABLE = Pattern.compile("localhost|\\[.*]|[0-9]{1,3}(?:\\.[0-9]{1,3}){3}");
+
+    public static Origins of(NodeConfig config, ClusterOperations cluster) {
+        return new Origins(
+                config.security().tls().isPresent(),
+                host -> config.console().hosts().contains(host)
+                        || host.equalsIgnoreCase(config.bindHost())
+                        || isHostOfMember(host, cluster));
+    }
+
+    private static boolean isHostOfMember(String host, ClusterOperations cluster) {
+        return cluster.members().stream()
+                .flatMap(member -> Stream.of(member.clientAddress(), member.peerAddress()))
+                .anyMatch(address -> address.regionMatches(true, 0, host + ":", 0, host.length() + 1));
+    }
 
     /** Each parameter is the header of that name. Browsers always send {@code Host}. */
     void check(@Nullable String host, @Nullable String secFetchSite) throws ApiException {
@@ -27,12 +45,20 @@ record Origins(boolean usesTls, Predicate<String> known) {
                     ApiException.Code.FOREIGN_ORIGIN,
                     "the request comes from a page of another site; expected this node's own console, or a program");
         }
+        Optional<String> problem = hostProblem(host);
+        if (problem.isPresent()) {
+            throw new ApiException(ApiException.Code.FOREIGN_ORIGIN, problem.get());
+        }
+    }
+
+    /** Returns why a request with this {@code Host} header must be refused. */
+    public Optional<String> hostProblem(@Nullable String host) {
         if (!usesTls && host != null && !isOwn(host.toLowerCase(Locale.ROOT))) {
-            throw new ApiException(
-                    ApiException.Code.FOREIGN_ORIGIN,
+            return Optional.of(
                     "the request is for the host " + quoted(host)
                             + "; expected an IP address, localhost or the host of a member; to allow another name, add it to http.hosts");
         }
+        return Optional.empty();
     }
 
     private boolean isOwn(String header) {

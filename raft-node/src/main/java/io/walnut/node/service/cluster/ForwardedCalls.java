@@ -13,12 +13,14 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,10 +28,10 @@ import org.jspecify.annotations.Nullable;
  * leader trusts it in that, and then checks permissions and writes the audit log as if the caller had connected to it. Thread-safe.
  *
  * <pre>
- *  name of the call | role | name of the principal | address of the caller | request of the protocol
+ *  protocol | name of the call | role | name of the principal | address of the caller | request of the protocol
  * </pre>
  *
- * The first four fields are in the format of {@link DataOutputStream#writeUTF}.
+ * The first five fields are in the format of {@link DataOutputStream#writeUTF}.
  */
 public final class ForwardedCalls {
     /** The leader runs or queues 32 requests of all its followers together. */
@@ -37,6 +39,18 @@ public final class ForwardedCalls {
 
     private static final Duration MAX_QUEUE_TIME = Duration.ofSeconds(10);
 
+    /** The protocols that forward calls. Their names are part of the message. */
+    public enum Protocol {
+        KAFKA,
+        REST
+    }
+
+    /** Answers the calls of one protocol that other members forward to this one. It may block. */
+    public interface Handler {
+        byte[] answer(CallContext call, byte[] request) throws IOException;
+    }
+
+    private final Map<Protocol, Handler> handlers = new ConcurrentHashMap<>();
     private final RaftGroupNode group;
     private final LeaderRequests requests;
     private final AccessControl access;
@@ -48,30 +62,41 @@ public final class ForwardedCalls {
         this.access = access;
     }
 
-    /** Sets the function that answers the calls that other members forward to this one. It may block. */
-    public void serve(BiFunction<CallContext, byte[], byte[]> protocol) {
-        requests.answerWith(envelope -> {
-            var in = new DataInputStream(new ByteArrayInputStream(envelope));
-            String name = in.readUTF();
-            Principal who = new Principal(Principal.Role.valueOf(in.readUTF()), in.readUTF());
-            Origin origin = new Origin(in.readUTF(), access);
-            try {
-                return protocol.apply(
-                        new CallContext(name, access.identify(who, null), origin, OptionalLong.empty()),
-                        in.readAllBytes());
-            } catch (AccessRefusedException e) {
-                throw new IOException(origin.refused(name, e), e);
-            }
-        });
+    public void serve(Protocol protocol, Handler handler) {
+        handlers.put(protocol, handler);
+        requests.answerWith(this::answer);
+    }
+
+    private byte[] answer(byte[] envelope) throws IOException {
+        var in = new DataInputStream(new ByteArrayInputStream(envelope));
+        Handler handler = handlers.get(Protocol.valueOf(in.readUTF()));
+        if (handler == null) {
+            throw new IOException("it is starting, or kafka.port is not set there");
+        }
+        String name = in.readUTF();
+        Principal who = new Principal(Principal.Role.valueOf(in.readUTF()), in.readUTF());
+        Origin origin = new Origin(in.readUTF(), access);
+        try {
+            return handler.answer(
+                    new CallContext(name, access.identify(who, null), origin, OptionalLong.empty()), in.readAllBytes());
+        } catch (AccessRefusedException e) {
+            throw new IOException(origin.refused(name, e), e);
+        }
+    }
+
+    /** Returns whether this node believes that the member with this id leads. Cheap. */
+    public boolean isLeader(String nodeId) {
+        return group.leader().filter(nodeId::equals).isPresent();
     }
 
     /**
-     * Sends a request to the leader, and waits for its answer.
+     * Sends a request to the leader, and waits for its answer. Never sends it twice.
      *
      * @param name the protocol's name for the call
      * @param address the IP address of the caller
      */
-    public byte[] forward(CallContext call, String name, String address, byte[] request) throws ServiceException {
+    public byte[] forward(Protocol protocol, CallContext call, String name, String address, byte[] request)
+            throws ServiceException {
         call.requireValidToken();
         try {
             if (!inFlight.tryAcquire(MAX_QUEUE_TIME.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -81,12 +106,18 @@ public final class ForwardedCalls {
                 String leader = group.leader()
                         .orElseThrow(() ->
                                 ServiceException.unavailable("this node knows no leader at the moment; try again"));
-                return requests.send(group, leader, envelope(name, call.caller().who(), address, request))
+                return requests.send(
+                                group,
+                                leader,
+                                envelope(protocol, name, call.caller().who(), address, request))
                         .get();
             } finally {
                 inFlight.release();
             }
         } catch (ExecutionException | IOException e) {
+            if (e.getCause() instanceof ConnectException) { // the request was never sent
+                throw ServiceException.unavailable("this node cannot connect to the leader; try again");
+            }
             throw ServiceException.of(
                     Code.OUTCOME_UNKNOWN,
                     "the leader did not answer, and may have applied the change: "
@@ -97,9 +128,11 @@ public final class ForwardedCalls {
         }
     }
 
-    private static byte[] envelope(String name, Principal who, String address, byte[] request) throws IOException {
+    private static byte[] envelope(Protocol protocol, String name, Principal who, String address, byte[] request)
+            throws IOException {
         var bytes = new ByteArrayOutputStream();
         var out = new DataOutputStream(bytes);
+        out.writeUTF(protocol.name());
         out.writeUTF(name);
         out.writeUTF(who.role().name());
         out.writeUTF(who.name());
@@ -109,7 +142,7 @@ public final class ForwardedCalls {
     }
 
     private record Origin(String address, AccessControl access) implements CallContext.Source {
-        /** The follower has already counted the call towards the client's quota. */
+        /** The quotas of the leader count the caller by its principal or its address. */
         @Override
         public @Nullable String clientId() {
             return null;

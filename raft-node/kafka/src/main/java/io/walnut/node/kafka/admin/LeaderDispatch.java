@@ -65,7 +65,7 @@ final class LeaderDispatch {
     }
 
     void serveFollowers() {
-        forwarded.serve(this::answerFollower);
+        forwarded.serve(ForwardedCalls.Protocol.KAFKA, this::answerFollower);
     }
 
     /** Runs a change on behalf of the sender of a request, which has passed a read barrier. */
@@ -79,6 +79,7 @@ final class LeaderDispatch {
                     + MAX_FORWARDED_BYTES + ", so split it");
         }
         byte[] response = forwarded.forward(
+                ForwardedCalls.Protocol.KAFKA,
                 origin.call(),
                 origin.body().apiKey().name,
                 origin.context().clientAddress().getHostAddress(),

@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.wire;
 
+import io.walnut.node.net.MemoryBudget;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;

@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.wire;
 
+import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.service.CallContext;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;

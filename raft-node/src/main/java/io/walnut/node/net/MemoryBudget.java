@@ -1,4 +1,4 @@
-package io.walnut.node.kafka.wire;
+package io.walnut.node.net;
 
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
@@ -23,14 +23,14 @@ public final class MemoryBudget {
         }
     }
 
-    /** @param heldBytes a gauge that this budget keeps up to date */
-    MemoryBudget(long limitBytes, LongAdder heldBytes) {
+    /** Creates a budget that keeps the gauge {@code heldBytes} up to date. */
+    public MemoryBudget(long limitBytes, LongAdder heldBytes) {
         this.limitBytes = Math.clamp(limitBytes, 1, 1 << 30);
         this.free = new Permits(this.limitBytes);
         this.heldBytes = heldBytes;
     }
 
-    Reservation newReservation() {
+    public Reservation newReservation() {
         return new Reservation();
     }
 

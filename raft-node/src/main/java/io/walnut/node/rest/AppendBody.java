@@ -1,0 +1,104 @@
+package io.walnut.node.rest;
+
+import static io.walnut.node.rest.wire.ProblemException.invalid;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonParser;
+import io.walnut.node.rest.wire.ProblemException;
+import io.walnut.node.service.ServiceException;
+import io.walnut.wal.record.BatchWriter;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Turns the body of an append into one batch. */
+final class AppendBody {
+    private static final List<String> FORMATS = List.of("raw", "json", "jsonl", "records");
+    private static final Pattern JSON_LINES = Pattern.compile("(application|text)/(x-)?(ndjson|jsonl|json-?lines)");
+    private static final byte[] JAVASCRIPT_OBJECT = "[object Object]".getBytes(UTF_8);
+
+    private final byte @Nullable [] key;
+    private final BatchWriter batch;
+
+    private AppendBody(byte @Nullable [] key, int bodyBytes) {
+        this.key = key;
+        this.batch = new BatchWriter(bodyBytes + bodyBytes / 16 + 64);
+    }
+
+    static BatchWriter parse(RestRequest request, byte[] body, int maxBatchBytes) throws ProblemException {
+        String contentType = request.text("content-type");
+        String format = request.has("format") ? request.text("format") : formatOf(contentType, body);
+        AppendBody records = new AppendBody(request.has("key") ? request.bytes("key") : null, body.length);
+        switch (format) {
+            case "raw" -> records.add(body);
+            case "json" -> records.addJson(JsonText.decode(body, contentType));
+            case "jsonl", "records" ->
+                records.addLines(JsonText.decode(body, contentType), format.equals("records"), maxBatchBytes);
+            default -> throw RestRequest.unknown("format", format, FORMATS);
+        }
+        return records.batch;
+    }
+
+    /** Refuses bodies that are almost always a mistake, because a record cannot be taken back. */
+    private static String formatOf(String contentType, byte[] body) throws ProblemException {
+        String type = contentType.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
+        if (body.length == 0) {
+            throw invalid(
+                    "the body is empty; send the record as the body, or add format=raw to the query to append an empty record");
+        }
+        if (type.equals("multipart/form-data")) {
+            throw new ProblemException(
+                    ProblemException.Kind.UNSUPPORTED_MEDIA_TYPE,
+                    "the body is a multipart form; send the record itself, with curl --data-binary instead of -F, or add format=raw to the query to store the whole form");
+        }
+        if (Arrays.equals(body, JAVASCRIPT_OBJECT)) {
+            throw invalid(
+                    "the body is '[object Object]'; pass the object through JSON.stringify, or add format=raw to the query to store this text");
+        }
+        if (JSON_LINES.matcher(type).matches()) {
+            return "jsonl";
+        }
+        return type.equals("application/json") || type.endsWith("+json") ? "json" : "raw";
+    }
+
+    private void addLines(String text, boolean withFields, int maxBatchBytes) throws ProblemException {
+        Iterator<String> lines = text.lines().iterator();
+        for (int number = 1; lines.hasNext(); number++) {
+            // Files that were concatenated each bring their own mark.
+            String line = JsonText.withoutByteOrderMark(lines.next());
+            if (line.isBlank()) {
+                continue;
+            }
+            try {
+                if (withFields) {
+                    RecordLine.parse(line, key, batch);
+                } else {
+                    addJson(line);
+                }
+            } catch (ProblemException e) {
+                throw invalid("line " + number + ": " + e.getMessage());
+            }
+            // Checked here, because a long key on many short lines makes the batch far larger than the body.
+            if (batch.size() > maxBatchBytes) {
+                throw ProblemException.of(
+                        ServiceException.tooLarge("at line " + number + ", the encoded records exceed the limit of "
+                                + maxBatchBytes + " bytes (limits.batch-size); split the body into several requests"));
+            }
+        }
+        if (batch.count() == 0) {
+            throw invalid("the body has only blank lines; expected a JSON value on each line");
+        }
+    }
+
+    private void addJson(String text) throws ProblemException {
+        JsonText.parse(text, JsonParser::skipChildren);
+        add(text.getBytes(UTF_8));
+    }
+
+    private void add(byte[] value) {
+        batch.put(key, value, List.of(), BatchWriter.BATCH_TIME, BatchWriter.FOR_EVER);
+    }
+}

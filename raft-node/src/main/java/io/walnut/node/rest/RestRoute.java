@@ -1,0 +1,104 @@
+package io.walnut.node.rest;
+
+import static io.walnut.node.rest.wire.ProblemException.quoted;
+
+import io.walnut.node.rest.wire.ProblemException;
+import io.walnut.node.service.ServiceOperation;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The requests that the port accepts. The name of a log comes last in a path, because it may contain slashes. */
+enum RestRoute {
+    LIST_LOGS("GET", "/v1/logs", ServiceOperation.LIST, "prefix after limit consistency", ""),
+    DESCRIBE_LOG("GET", "/v1/logs/", ServiceOperation.DESCRIBE, "consistency", ""),
+    CREATE_LOG("PUT", "/v1/logs/", ServiceOperation.CREATE, "", "content-type"),
+    APPEND(
+            "POST",
+            "/v1/records/",
+            ServiceOperation.APPEND,
+            "key format",
+            "content-type traceparent idempotency-key walnut-expected-offset walnut-expected-key-offset walnut-writer-epoch"),
+    READ("GET", "/v1/records/", ServiceOperation.READ, "from last cursor limit consistency", ""),
+    TAIL(
+            "GET",
+            "/v1/tail/",
+            ServiceOperation.READ,
+            "from last cursor last_event_id consistency access_token",
+            "last-event-id"),
+    GET_KEY("GET", "/v1/keys/", ServiceOperation.READ, "key consistency", ""),
+    GET_CURSOR("GET", "/v1/cursors/", ServiceOperation.DESCRIBE, "cursor consistency", ""),
+    COMMIT_CURSOR("PUT", "/v1/cursors/", ServiceOperation.MOVE_CURSOR, "cursor offset", "walnut-expected-offset"),
+    REMOVE_CURSOR("DELETE", "/v1/cursors/", ServiceOperation.REMOVE_CURSOR, "cursor", "walnut-expected-offset"),
+    GET_OPENAPI("GET", "/v1/openapi.yaml", ServiceOperation.STATUS, "", "");
+
+    final String method;
+
+    /** Ends with a slash if the name of a log follows. */
+    final String path;
+
+    final ServiceOperation operation;
+
+    private final String parameters;
+    private final String headers;
+
+    RestRoute(String method, String path, ServiceOperation operation, String parameters, String headers) {
+        this.method = method;
+        this.path = path;
+        this.operation = operation;
+        this.parameters = parameters;
+        this.headers = headers;
+    }
+
+    /** Returns the routes of a path, one for each method. */
+    static List<RestRoute> at(String path) throws ProblemException {
+        List<RestRoute> found = Stream.of(values())
+                .filter(route -> route.namesLog() ? path.startsWith(route.path) : path.equals(route.path))
+                .toList();
+        if (found.isEmpty()) {
+            throw new ProblemException(
+                    ProblemException.Kind.ROUTE_NOT_FOUND,
+                    "found the path " + quoted(path) + ", expected one of "
+                            + Stream.of(values())
+                                    .map(RestRoute::template)
+                                    .distinct()
+                                    .collect(Collectors.joining(", ")));
+        }
+        return found;
+    }
+
+    List<String> parameters() {
+        return words(parameters);
+    }
+
+    /** Returns the headers that the operation reads, in lower case. */
+    List<String> headers() {
+        return words(headers);
+    }
+
+    private static List<String> words(String text) {
+        return text.isEmpty() ? List.of() : List.of(text.split(" ", -1));
+    }
+
+    boolean namesLog() {
+        return path.endsWith("/");
+    }
+
+    boolean takesBody() {
+        return headers().contains("content-type");
+    }
+
+    boolean isChange() {
+        return !method.equals("GET");
+    }
+
+    String template() {
+        return namesLog() ? path + "{log}" : path;
+    }
+
+    /** Returns the name of the call in refusals and in the audit log. */
+    @Override
+    public String toString() {
+        return method + " " + template();
+    }
+}

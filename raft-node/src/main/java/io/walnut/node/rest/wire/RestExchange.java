@@ -1,0 +1,250 @@
+package io.walnut.node.rest.wire;
+
+import static io.walnut.node.rest.wire.ProblemException.invalid;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultHttpContent;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.DefaultHttpResponse;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpRequest;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponse;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
+import io.grpc.netty.shaded.io.netty.handler.codec.http.LastHttpContent;
+import io.walnut.node.security.AccessRefusedException;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Permission;
+import io.walnut.node.service.CallContext;
+import io.walnut.node.service.ServiceException;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One request and its response. Only the thread of the connection may use it. That thread is unparked when the connection closes. */
+public final class RestExchange implements CallContext.Source {
+    /** A body exists several times while it is converted or forwarded. */
+    private static final int BODY_COPIES = 4;
+
+    /** For every response: a browser must never render, run, embed or cache stored bytes. */
+    private static final Map<String, String> BROWSER_RULES = Map.of(
+            "content-security-policy", "default-src 'none'; frame-ancestors 'none'; sandbox",
+            "x-content-type-options", "nosniff",
+            "cross-origin-resource-policy", "same-origin",
+            "cache-control", "no-store, no-transform");
+
+    private final RestConnection connection;
+    private final HttpRequest request;
+    private final TransferMemory requestMemory;
+    private final TransferMemory responseMemory;
+
+    private Map<String, String> extraHeaders = Map.of();
+    private boolean bodyRead;
+    private boolean streaming;
+    private boolean keepAlive;
+
+    RestExchange(RestConnection connection, HttpRequest request) {
+        this.connection = connection;
+        this.request = request;
+        RestPort port = connection.port;
+        this.requestMemory = new TransferMemory(port.requestMemory, port.limits.holdTime());
+        this.responseMemory = new TransferMemory(port.responseMemory, port.limits.holdTime());
+    }
+
+    /** Answers the request, and returns whether the connection can take another one. */
+    boolean run() throws IOException {
+        try (requestMemory;
+                responseMemory) {
+            if (isWellFormed()) {
+                connection.port.handler.answer(this);
+            } else {
+                respond(invalid(
+                                "expected a request of HTTP/1.1 whose URL has no spaces, and whose URL and headers each have at most "
+                                        + RestConnection.MAX_HEAD_BYTES + " bytes")
+                        .response());
+            }
+            if (streaming) {
+                connection.write(LastHttpContent.EMPTY_LAST_CONTENT, responseMemory);
+            }
+            awaitWritten();
+            return keepAlive;
+        }
+    }
+
+    private boolean isWellFormed() {
+        String coding = header("transfer-encoding");
+        return request.decoderResult().isSuccess()
+                && request.protocolVersion().majorVersion() == 1
+                && (coding == null || coding.equalsIgnoreCase("chunked"));
+    }
+
+    // ---- the request
+
+    public String method() {
+        return request.method().name();
+    }
+
+    /** Returns the path and the query, with one character for each byte. It may contain an access token. */
+    public String target() {
+        return request.uri();
+    }
+
+    public Set<String> headerNames() {
+        return request.headers().names();
+    }
+
+    /** Returns the values of a header, joined by commas. */
+    public @Nullable String header(String name) {
+        List<String> values = request.headers().getAll(name);
+        return values.isEmpty() ? null : String.join(", ", values);
+    }
+
+    /** Identifies the caller. If it has some permission, lifts the limits for unauthenticated connections. */
+    public Caller authenticate(@Nullable String authorization) throws AccessRefusedException {
+        Caller caller = connection.socket.identify(authorization);
+        if (caller.may(Permission.STATUS, "")) {
+            connection.socket.admit(caller);
+        }
+        return caller;
+    }
+
+    @Override
+    public String address() {
+        return connection.socket.address();
+    }
+
+    @Override
+    public @Nullable String clientId() {
+        return null;
+    }
+
+    @Override
+    public String refused(String call, AccessRefusedException reason) {
+        return connection.socket.refused(call, reason);
+    }
+
+    /** Waits for memory, and reads the whole body. Call it at most once. */
+    public byte[] readBody() throws IOException, ProblemException {
+        long announced = HttpUtil.getContentLength(request, 0L);
+        requireWithinLimit(announced);
+        requestMemory.reserve(BODY_COPIES * (int) announced);
+        if (HttpUtil.is100ContinueExpected(request)) {
+            connection.write(
+                    new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.CONTINUE), responseMemory);
+        }
+        var body = new ByteArrayOutputStream((int) announced);
+        long deadline = connection.deadline();
+        while (!bodyRead) {
+            RestConnection.Content content = nextContent(deadline);
+            int size = body.size() + content.bytes().capacity();
+            requireWithinLimit(size);
+            if (BODY_COPIES * size > TransferMemory.FREE_BYTES) {
+                // For a body of unknown length. If reservations grew in steps, they could wait for each other.
+                requestMemory.reserve(BODY_COPIES * connection.port.limits.bodyBytes());
+            }
+            body.writeBytes(content.bytes().array());
+        }
+        boolean _ = requestMemory.tryUse(BODY_COPIES * body.size());
+        return body.toByteArray();
+    }
+
+    private RestConnection.Content nextContent(long deadlineNanos) throws IOException, ProblemException {
+        if (!(connection.take(deadlineNanos, requestMemory) instanceof RestConnection.Content content)) {
+            connection.port.metrics.restDisconnects.inc();
+            throw new ProblemException(
+                    ProblemException.Kind.REQUEST_TIMEOUT,
+                    "the body did not arrive in time; check Content-Length, or send less at once");
+        }
+        if (content.malformed()) {
+            throw invalid("the chunks of the body are malformed");
+        }
+        bodyRead = content.last();
+        return content;
+    }
+
+    private void requireWithinLimit(long bytes) throws ProblemException {
+        int limit = connection.port.limits.bodyBytes();
+        if (bytes > limit) {
+            throw ProblemException.of(ServiceException.tooLarge("the body has at least " + bytes
+                    + " bytes; the limit is " + limit + " (limits.batch-size): split it into several requests"));
+        }
+    }
+
+    boolean hasUnreadBody() {
+        return !bodyRead;
+    }
+
+    // ---- the response
+
+    /** Sets headers that the response gets, even if it is an error. */
+    public void setExtraHeaders(Map<String, String> headers) {
+        extraHeaders = headers;
+    }
+
+    /** Returns the account for the data of the response. It is released when the response has been sent. */
+    public TransferMemory responseMemory() {
+        return responseMemory;
+    }
+
+    public void respond(RestResponse response) throws IOException {
+        requestMemory.close();
+        byte[] body = response.body().getBytes(UTF_8);
+        var message = new DefaultFullHttpResponse(
+                HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(response.status()), Unpooled.wrappedBuffer(body));
+        response.headers().forEach(message.headers()::set);
+        HttpUtil.setContentLength(message, body.length);
+        writeHead(message, true);
+    }
+
+    /** Sends the head of a successful response of unknown length, which ends when the handler returns. */
+    public void beginStream(String mediaType) throws IOException {
+        var head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
+        // Without the second header, nginx holds events back until its buffer is full.
+        head.headers().set("content-type", mediaType + "; charset=utf-8").set("x-accel-buffering", "no");
+        boolean chunked = request.protocolVersion().minorVersion() > 0;
+        HttpUtil.setTransferEncodingChunked(head, chunked);
+        streaming = true;
+        writeHead(head, chunked);
+    }
+
+    private void writeHead(HttpResponse head, boolean delimited) throws IOException {
+        keepAlive = delimited && bodyRead && HttpUtil.isKeepAlive(request) && !connection.socket.isUnauthenticated();
+        BROWSER_RULES.forEach(head.headers()::set);
+        extraHeaders.forEach(head.headers()::set);
+        head.headers().set("connection", keepAlive ? "keep-alive" : "close");
+        connection.write(head, responseMemory);
+    }
+
+    public boolean isStreaming() {
+        return streaming;
+    }
+
+    /** Returns the body of the response that {@link #beginStream} has begun. It is not buffered, and blocks while the client does not read. */
+    public OutputStream stream() {
+        return new OutputStream() {
+            @Override
+            public void write(int value) throws IOException {
+                write(new byte[] {(byte) value});
+            }
+
+            @Override
+            public void write(byte[] bytes, int from, int length) throws IOException {
+                connection.write(new DefaultHttpContent(Unpooled.copiedBuffer(bytes, from, length)), responseMemory);
+            }
+        };
+    }
+
+    /** Waits until the operating system has taken everything that was written. */
+    public void awaitWritten() throws IOException {
+        connection.awaitWritten(responseMemory);
+    }
+
+    public boolean isOpen() {
+        return connection.isOpen();
+    }
+}

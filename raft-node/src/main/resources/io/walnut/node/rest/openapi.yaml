@@ -1,0 +1,320 @@
+openapi: 3.0.3
+info:
+  title: Walnut records over HTTP
+  version: "1"
+  description: >-
+    Any node accepts every request, and forwards changes to the leader. Unknown parameters are errors. Later versions may add fields
+    to responses. With TLS, a caller needs a client certificate or an access token.
+servers:
+  - url: http://127.0.0.1:7425
+security:
+  - {}
+  - token: []
+
+paths:
+  /v1/logs:
+    get:
+      operationId: listLogs
+      summary: List the logs that the caller may see, by name
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}}
+        - {name: after, in: query, schema: {type: string}, description: The `next_after` of the previous page.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: A page of logs.
+          content: {application/json: {schema: {$ref: "#/components/schemas/LogList"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/logs/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    get:
+      operationId: describeLog
+      summary: Describe a log
+      parameters:
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: The log, with its size, writer epoch, settings and cursors.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      operationId: createLog
+      summary: Create a log unless it exists
+      description: Fails with `log_exists` if the log exists and one of the given settings differs.
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/Settings"}}}
+      responses:
+        "200":
+          description: The log already existed.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
+        "201":
+          description: The log was created.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/records/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    post:
+      operationId: append
+      summary: Append the records of the body as one atomic batch
+      parameters:
+        - {name: key, in: query, schema: {type: string}, description: The key of each record that has none of its own.}
+        - name: format
+          in: query
+          schema: {type: string, enum: [raw, json, jsonl, records]}
+          description: >-
+            `raw` is one record of any bytes, `json` is one JSON value, `jsonl` has a JSON value on each line, and `records` has a
+            `Record` on each line. The default follows from Content-Type, and is never `records`.
+        - name: Idempotency-Key
+          in: header
+          schema: {type: string}
+          description: A repeat within the log's window appends nothing, and returns the first offsets.
+        - name: Walnut-Expected-Offset
+          in: header
+          schema: {$ref: "#/components/schemas/Count"}
+          description: Append only if the log ends at this offset.
+        - name: Walnut-Expected-Key-Offset
+          in: header
+          schema: {type: string, pattern: "^([0-9]+|absent)$"}
+          description: Append only if the newest record of the parameter `key` has this offset, or if that key is absent.
+        - name: Walnut-Writer-Epoch
+          in: header
+          schema: {$ref: "#/components/schemas/Count"}
+          description: Append only if no writer has used a higher epoch.
+        - {name: traceparent, in: header, schema: {type: string}, description: The W3C trace context.}
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {}}
+          application/x-ndjson: {schema: {type: string}}
+          "*/*": {schema: {type: string, format: binary}}
+      responses:
+        "200":
+          description: The records are durable on a majority.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      operationId: read
+      summary: Read records, by default from the start of the log
+      parameters:
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/startCursor"
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 1000}}
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: A page, which may end before the limit. More records follow while `next_offset` is below `end_offset`.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Page"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/tail/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    get:
+      operationId: tail
+      summary: Follow a log as server-sent events, by default from its end
+      parameters:
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/last"
+        - $ref: "#/components/parameters/startCursor"
+        - {name: Last-Event-ID, in: header, schema: {type: string}, description: Continue after this event. Overrides the query.}
+        - {name: last_event_id, in: query, schema: {type: string}, description: "Like the header, for a new EventSource."}
+        - {name: access_token, in: query, schema: {type: string}, description: A JWT that expires within 15 minutes.}
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: >-
+            The event `start`, and then a `message` with a `Record` for each record. The last event is `end` if the log is sealed, or
+            `problem` with a `Problem`. With `Accept: text/event-stream`, a `problem` event also replaces the statuses 429 and 503.
+          content: {text/event-stream: {schema: {type: string}}}
+        "204":
+          description: The log is sealed, and has no record after the given event.
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/keys/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+    get:
+      operationId: getKey
+      summary: Get the newest record of a key in a compacted log
+      parameters:
+        - {name: key, in: query, required: true, schema: {type: string}}
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: The record. An absent or deleted key is the error `key_not_found`.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Record"}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/cursors/{log}:
+    parameters:
+      - $ref: "#/components/parameters/log"
+      - {name: cursor, in: query, required: true, schema: {type: string}}
+    get:
+      operationId: getCursor
+      summary: Get a cursor
+      parameters:
+        - $ref: "#/components/parameters/consistency"
+      responses:
+        "200":
+          description: The cursor.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Cursor"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      operationId: commitCursor
+      summary: Create or move a cursor
+      parameters:
+        - {name: offset, in: query, required: true, schema: {$ref: "#/components/schemas/Count"}, description: The next offset to read.}
+        - $ref: "#/components/parameters/expectedCursor"
+      responses:
+        "204": {description: The cursor is at the offset.}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: removeCursor
+      summary: Remove a cursor
+      parameters:
+        - $ref: "#/components/parameters/expectedCursor"
+      responses:
+        "204": {description: The cursor no longer exists.}
+        default: {$ref: "#/components/responses/Problem"}
+
+  /v1/openapi.yaml:
+    get:
+      operationId: getOpenapi
+      summary: Get this file
+      responses:
+        "200":
+          description: This file.
+          content: {application/yaml: {schema: {type: string}}}
+        default: {$ref: "#/components/responses/Problem"}
+
+components:
+  securitySchemes:
+    token: {type: http, scheme: bearer}
+
+  parameters:
+    log: {name: log, in: path, required: true, schema: {type: string}, description: Slashes in the name may be escaped or not.}
+    from: {name: from, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start at this offset.}
+    last: {name: last, in: query, schema: {$ref: "#/components/schemas/Count"}, description: Start this many records before the end.}
+    startCursor: {name: cursor, in: query, schema: {type: string}, description: Start at this cursor. The cursor does not move.}
+    expectedCursor:
+      name: Walnut-Expected-Offset
+      in: header
+      schema: {$ref: "#/components/schemas/Count"}
+      description: Change the cursor only if it is at this offset.
+    consistency:
+      name: consistency
+      in: query
+      schema: {type: string, enum: [linearizable, committed], default: linearizable}
+      description: With `committed`, the response may lack the newest changes, and usually needs no leader.
+
+  responses:
+    Problem:
+      description: An error. The statuses 429 and 503 come with a Retry-After header.
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+
+  schemas:
+    Count: {type: integer, format: int64, minimum: 0}
+    Record:
+      type: object
+      description: Bytes that are not UTF-8 are in the field whose name ends with `_base64`.
+      required: [offset, timestamp]
+      properties:
+        offset: {type: integer, format: int64, readOnly: true}
+        timestamp: {type: string, format: date-time, readOnly: true, description: When the record was appended.}
+        key: {type: string}
+        key_base64: {type: string, format: byte}
+        value: {type: string, description: "An append also accepts other JSON values except null, and stores their text."}
+        value_base64: {type: string, format: byte}
+        delete: {type: boolean, description: Whether the record deletes its key.}
+        time: {type: string, format: date-time, description: The time that the writer gave the record.}
+        ttl_ms: {$ref: "#/components/schemas/Count"}
+        headers:
+          type: array
+          items:
+            type: object
+            required: [name]
+            properties:
+              name: {type: string}
+              value: {type: string}
+              value_base64: {type: string, format: byte}
+    Receipt:
+      type: object
+      required: [first_offset, next_offset, timestamp, duplicate]
+      properties:
+        first_offset: {$ref: "#/components/schemas/Count"}
+        next_offset: {$ref: "#/components/schemas/Count"}
+        timestamp: {type: string, format: date-time}
+        duplicate: {type: boolean, description: Whether an earlier request with this Idempotency-Key appended the records.}
+    Page:
+      type: object
+      required: [records, next_offset, end_offset]
+      properties:
+        records: {type: array, items: {$ref: "#/components/schemas/Record"}}
+        next_offset: {$ref: "#/components/schemas/Count"}
+        end_offset: {$ref: "#/components/schemas/Count"}
+    Cursor:
+      type: object
+      required: [name, offset, lag]
+      properties:
+        name: {type: string}
+        offset: {$ref: "#/components/schemas/Count"}
+        lag: {$ref: "#/components/schemas/Count"}
+    Log:
+      type: object
+      required: [name, id, start_offset, end_offset, record_count, sealed]
+      properties:
+        name: {type: string}
+        id: {$ref: "#/components/schemas/Count"}
+        start_offset: {$ref: "#/components/schemas/Count"}
+        end_offset: {$ref: "#/components/schemas/Count"}
+        record_count: {$ref: "#/components/schemas/Count"}
+        sealed: {type: boolean}
+        bytes: {$ref: "#/components/schemas/Count"}
+        writer_epoch: {$ref: "#/components/schemas/Count"}
+        settings: {$ref: "#/components/schemas/Settings"}
+        cursors: {type: array, items: {$ref: "#/components/schemas/Cursor"}}
+    LogList:
+      type: object
+      required: [logs]
+      properties:
+        logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
+        next_after: {type: string, description: Absent on the last page.}
+    Settings:
+      type: object
+      description: 0 stands for the default, which for a limit is none.
+      properties:
+        compact_by_key: {type: boolean}
+        compression: {type: string, enum: [none, lz4, zstd]}
+        max_age_ms: {$ref: "#/components/schemas/Count"}
+        max_records: {$ref: "#/components/schemas/Count"}
+        max_bytes: {$ref: "#/components/schemas/Count"}
+        idle_seal_ms: {$ref: "#/components/schemas/Count"}
+        keep_deletes_ms: {$ref: "#/components/schemas/Count"}
+        max_record_bytes: {$ref: "#/components/schemas/Count"}
+        max_bytes_per_second: {$ref: "#/components/schemas/Count"}
+        max_appends_per_second: {$ref: "#/components/schemas/Count"}
+        min_compaction_lag_ms: {$ref: "#/components/schemas/Count"}
+        keep_local_ms: {$ref: "#/components/schemas/Count"}
+        keep_local_bytes: {$ref: "#/components/schemas/Count"}
+        idempotency_window_ms: {$ref: "#/components/schemas/Count"}
+    Problem:
+      type: object
+      required: [status, title, code, detail, may_have_been_applied]
+      properties:
+        status: {type: integer}
+        title: {type: string}
+        code: {type: string, description: "The kind of error, such as `log_not_found`."}
+        detail: {type: string}
+        may_have_been_applied: {type: boolean, description: "If false, the request has changed nothing."}
+        retry_after_ms: {$ref: "#/components/schemas/Count"}
+        start_offset: {$ref: "#/components/schemas/Count"}
+        end_offset: {$ref: "#/components/schemas/Count"}
+        cursor_offset: {type: integer, format: int64}
+        key_offset: {type: integer, format: int64, description: "For `key_mismatch`, unless the key is absent."}
+        current_epoch: {$ref: "#/components/schemas/Count"}
