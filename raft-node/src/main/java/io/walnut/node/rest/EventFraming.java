@@ -7,6 +7,7 @@ import io.walnut.node.rest.wire.RestExchange;
 import io.walnut.node.rest.wire.RestResponse;
 import io.walnut.wal.logs.LogInfo;
 import java.io.IOException;
+import java.util.Objects;
 
 /**
  * Frames a tail as server-sent events.
@@ -57,6 +58,8 @@ record EventFraming(RestExchange exchange, boolean resumed) implements RecordStr
                 return;
             }
             exchange.beginStream(MEDIA_TYPE);
+            // A client may forget its last id if the first event of a connection has none.
+            write(exchange, "id: " + Objects.requireNonNullElse(exchange.header("last-event-id"), "") + "\n");
         }
         write(exchange, RECONNECT_DELAY + "event: problem\ndata: " + problem.json() + "\n\n");
     }

@@ -33,6 +33,7 @@ final class JsonText {
             .build();
 
     private static final Pattern CHARSET = Pattern.compile("(?i);\\s*charset\\s*=\\s*\"?([^\";\\s]*)");
+    private static final Pattern FORM = Pattern.compile("\\w+=");
     private static final Pattern LOST_QUOTES = Pattern.compile("'|\\{\\s*[\\w\\\\]");
 
     /** Reads one value. The parser is at its first token, and must be left at its last one. */
@@ -107,7 +108,7 @@ final class JsonText {
             parser.finishToken();
             if (parser.nextToken() != null) {
                 throw invalid(
-                        "found several JSON values, expected one. Send one on each line, as application/x-ndjson. With curl, use --data-binary, because -d removes the line ends of a file");
+                        "found several JSON values, expected one. Send one on each line, as application/x-ndjson. With curl, use --data-binary, because -d removes the line ends of a file. In PowerShell, use -InFile");
             }
         } catch (JsonProcessingException e) {
             String place = e.getLocation() == null
@@ -125,6 +126,9 @@ final class JsonText {
         }
         if (text.startsWith("System.") || text.startsWith("@{")) {
             return "in PowerShell, pass the object through ConvertTo-Json -Compress";
+        }
+        if (FORM.matcher(text).lookingAt()) {
+            return "it looks like a form, so convert the object with ConvertTo-Json or JSON.stringify first";
         }
         if (LOST_QUOTES.matcher(text).lookingAt()) {
             return "the shell may have changed its quotes, so send it from a file with --data-binary @FILE";

@@ -130,8 +130,10 @@ final class RecordLine {
     }
 
     private static long time(String text) throws ProblemException {
+        // Python and SQL write a space for the T, and strftime writes the zone without a colon.
+        String iso = text.replace(' ', 'T').replaceFirst("([+-]\\d\\d)(\\d\\d)$", "$1:$2");
         try {
-            return OffsetDateTime.parse(text).toInstant().toEpochMilli();
+            return OffsetDateTime.parse(iso).toInstant().toEpochMilli();
         } catch (DateTimeException | ArithmeticException e) {
             throw invalid("time is " + quoted(text) + "; expected a time with its zone, such as 2026-01-31T09:30:00Z");
         }

@@ -3,14 +3,19 @@ package io.walnut.node.rest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.com.google.protobuf.BytesValue;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -23,22 +28,29 @@ import org.junit.jupiter.params.provider.CsvSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RestApiTest {
     private final AtomicBoolean loseNextAnswer = new AtomicBoolean();
+    private final AtomicBoolean refuseNext = new AtomicBoolean();
     private RestCluster cluster;
     private RestCalls leader;
     private RestCalls api;
 
     @BeforeAll
     void start(@TempDir Path directory) throws Exception {
-        cluster = new RestCluster(directory, 3, (call, next) -> {
-            boolean lose = call.request() instanceof RaftClientRequestProto request
-                    && request.getMessage().getContent().toStringUtf8().startsWith("forward")
-                    && loseNextAnswer.getAndSet(false);
-            return lose
-                    ? next.handle(call).thenCompose(_ -> CompletableFuture.failedFuture(new IOException("lost")))
-                    : next.handle(call);
-        });
+        cluster = new RestCluster(directory, 3, this::intercept);
         leader = cluster.at(cluster.leader());
         api = cluster.at((cluster.leader() + 1) % 3);
+    }
+
+    private CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+        boolean forwarded = call.request() instanceof RaftClientRequestProto request
+                && request.getMessage().getContent().toStringUtf8().startsWith("forward");
+        if (forwarded && refuseNext.getAndSet(false)) {
+            byte[] unavailable = ByteBuffer.allocate(8).putInt(503).putInt(0).array();
+            return CompletableFuture.completedFuture(BytesValue.of(ByteString.copyFrom(unavailable)));
+        }
+        if (forwarded && loseNextAnswer.getAndSet(false)) {
+            return next.handle(call).thenCompose(_ -> CompletableFuture.failedFuture(new IOException("lost")));
+        }
+        return next.handle(call);
     }
 
     @AfterAll
@@ -121,6 +133,15 @@ class RestApiTest {
                 .expect(200);
         api.post(log, "x", "Walnut-Writer-Epoch", "1").expect(409, "fenced");
         assertThat(api.get(log).values()).containsExactly("0", "1", "2", "3");
+    }
+
+    @Test
+    void anAppendThatHadNoEffectIsRepeated() throws Exception {
+        api.put("logs/patient").expect(201);
+        refuseNext.set(true);
+        api.post("records/patient", "once").expect(200);
+        assertThat(refuseNext).isFalse();
+        assertThat(api.get("records/patient").values()).containsExactly("once");
     }
 
     @Test

@@ -55,7 +55,9 @@ final class RestCluster implements AutoCloseable {
                 () -> nodes.stream().allMatch(node -> node.health().ready()));
         client = Walnut.builder()
                 .deadline(Duration.ofSeconds(60))
-                .endpoints("127.0.0.1:" + ports.getFirst())
+                .endpoints(IntStream.range(0, count)
+                        .mapToObj(n -> "127.0.0.1:" + ports.get(4 * n))
+                        .collect(Collectors.joining(",")))
                 .build();
     }
 

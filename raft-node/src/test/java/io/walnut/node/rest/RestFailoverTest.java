@@ -16,12 +16,15 @@ class RestFailoverTest {
             RestCalls api = cluster.at((leader + 1) % 3);
             api.put("logs/a").expect(201);
             cluster.nodes.get(leader).stop();
+            cluster.client.createLog("waits-for-the-election");
             api.post("records/a", "x").expect(200);
             assertThat(api.get("records/a").values()).containsExactly("x");
 
             cluster.nodes.get((leader + 2) % 3).close();
-            try (var events = api.tail("a", "Accept", "text/event-stream")) {
-                assertThat(events.next("problem").data().path("status").asInt()).isEqualTo(503);
+            try (var events = api.tail("a", "Accept", "text/event-stream", "Last-Event-ID", "1:0")) {
+                var problem = events.next("problem");
+                assertThat(problem.id()).isEqualTo("1:0");
+                assertThat(problem.data().path("status").asInt()).isEqualTo(503);
             }
             assertThat(api.get("records/a?consistency=committed").values()).containsExactly("x");
         }

@@ -21,6 +21,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Bodies and URLs. {@code -Dwalnut.seed=N} chooses other random cases. */
 class RestParsingTest {
@@ -164,6 +165,13 @@ class RestParsingTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"2026-01-31 09:30:00Z", "2026-01-31T10:30:00+0100", "2026-01-31T04:30:00.0000000-05:00"})
+    void theUsualSpellingsOfATimeAreAccepted(String time) throws Exception {
+        byte[] line = ("{\"value\":\"\",\"time\":\"" + time + "\"}").getBytes(UTF_8);
+        assertThat(toLines(parse(line, "format", "records"))).asString(UTF_8).contains("2026-01-31T09:30:00Z");
+    }
+
     @Test
     void aLegacyEncodingMustBeNamed() throws Exception {
         byte[] body = "1\n\"Z\u00fcrich\"".getBytes(ISO_8859_1);
@@ -185,7 +193,8 @@ class RestParsingTest {
     application/json             | '{name:1}'                          | shell
     application/json             | System.Collections.Hashtable        | ConvertTo-Json
     application/json             | [object Object]                     | JSON.stringify
-    application/json             | "open                               | end-of-input
+    application/json             | a=1                                 | a form
+            application/json             | "open                               | end-of-input
     application/json; charset=x  | 1                                   | is unknown
     text/plain;charset=UTF-8     | [object Object]                     | JSON.stringify
     text/plain                   | ``                                  | format=raw

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RestTailsTest {
-    private static final int TAILS = Integer.getInteger("walnut.tails", 500);
+    private static final int TAILS = Integer.getInteger("walnut.tails", 1_000);
 
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
     private LocalCluster cluster;
@@ -96,17 +96,20 @@ class RestTailsTest {
         for (int i = 0; i < records; i += 3) {
             walnut.append("large", large(i), large(i + 1), large(i + 2));
         }
-        for (int i = 0; i < 5; i++) {
-            tail("large?from=0").next("start");
-        }
-        await("five pages are held", () -> metric("walnut_rest_held_bytes") >= 5 * 6_000_000);
+        double disconnects = metric("walnut_rest_disconnects_total");
+        RestCalls.Events reader;
+        int readers = 0;
+        do {
+            assertThat(++readers)
+                    .as("readers of 6 MB each, of which at most five fit")
+                    .isLessThanOrEqualTo(6);
+            reader = tail("large?from=1");
+            reader.next("start");
+        } while (metric("walnut_rest_disconnects_total") == disconnects);
 
-        RestCalls.Events reader = tail("large?from=1");
-        reader.next("start");
         for (int i = 1; i < records; i++) {
             assertThat(reader.nextValue().getBytes(UTF_8)).isEqualTo(large(i).value());
         }
-        assertThat(metric("walnut_rest_disconnects_total")).isPositive();
     }
 
     /** Each control character takes six bytes as JSON, so the first page already overflows the buffers of a socket. */
