@@ -207,6 +207,24 @@ groups:
           summary: The time of the logs is in the future, so records do not age.
           description: The leader {{ $labels.member }} cannot set the time of the logs back. Start and upgrade all members, and check their clocks.
           runbook_url: docs/operate/runbooks.md#walnutalarmfuturetime
+      - alert: WalnutAlarmArchive
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="archive"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A member cannot use the store of archived records.
+          description: Member {{ $labels.member }} cannot archive records or read archived ones. Its log says why.
+          runbook_url: docs/operate/runbooks.md#walnutalarmarchive
+      - alert: WalnutAlarmArchiveDamage
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="archive-damage"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: An object with archived records is damaged or missing.
+          description: The log of member {{ $labels.member }} names the object. Put back a good copy.
+          runbook_url: docs/operate/runbooks.md#walnutalarmarchivedamage
       - alert: WalnutAlarmHeap
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
         for: 5m

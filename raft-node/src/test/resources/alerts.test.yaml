@@ -252,6 +252,8 @@ tests:
       - {series: 'walnut_alarm_active{instance="a", alarm="clock", member="bad-clock"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="future-time", member="bad-future-time"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="heap", member="bad-heap"}', values: 1x12}
+      - {series: 'walnut_alarm_active{instance="a", alarm="archive", member="bad-archive"}', values: 1x12}
+      - {series: 'walnut_alarm_active{instance="a", alarm="archive-damage", member="bad-archive-damage"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="lagging", member="bad-lagging"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="unreachable", member="bad-unreachable"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="security", member="bad-security"}', values: 1x12}
@@ -273,6 +275,8 @@ tests:
           - {labels: '{alertname="WalnutAlarmClock", member="bad-clock"}', value: 1}
           - {labels: '{alertname="WalnutAlarmFutureTime", member="bad-future-time"}', value: 1}
           - {labels: '{alertname="WalnutAlarmHeap", member="bad-heap"}', value: 1}
+          - {labels: '{alertname="WalnutAlarmArchive", member="bad-archive"}', value: 1}
+          - {labels: '{alertname="WalnutAlarmArchiveDamage", member="bad-archive-damage"}', value: 1}
           - {labels: '{alertname="WalnutAlarmLagging", member="bad-lagging"}', value: 1}
           - {labels: '{alertname="WalnutAlarmUnreachable", member="bad-unreachable"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSecurity", member="bad-security"}', value: 1}

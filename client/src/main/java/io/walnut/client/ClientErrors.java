@@ -52,6 +52,7 @@ final class ClientErrors {
         table.put(ErrorCode.ERROR_CODE_UNAVAILABLE, temporary(WalnutException.Unavailable::new));
         table.put(ErrorCode.ERROR_CODE_OVERLOADED, temporary(WalnutException.Overloaded::new));
         table.put(ErrorCode.ERROR_CODE_STORAGE_FULL, temporary(WalnutException.StorageFull::new));
+        table.put(ErrorCode.ERROR_CODE_ARCHIVE_UNAVAILABLE, temporary(WalnutException.ArchiveUnavailable::new));
         table.put(ErrorCode.ERROR_CODE_NODE_FAILED, temporary(WalnutException.NodeFailed::new));
         table.put(ErrorCode.ERROR_CODE_OUTCOME_UNKNOWN, new Row(true, true, WalnutException.OutcomeUnknown::new));
         table.put(ErrorCode.ERROR_CODE_INTERNAL, new Row(false, true, WalnutException.Internal::new));
@@ -217,7 +218,9 @@ final class ClientErrors {
                     last);
         }
         String message = what + ": gave up after " + human(deadline) + ": " + failures.reasons();
-        if (last instanceof WalnutException.Overloaded || last instanceof WalnutException.StorageFull) {
+        if (last instanceof WalnutException.Overloaded
+                || last instanceof WalnutException.StorageFull
+                || last instanceof WalnutException.ArchiveUnavailable) {
             return build(last.code(), message, true, false, last.detail, last);
         }
         return unavailable(message, last);

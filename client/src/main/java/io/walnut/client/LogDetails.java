@@ -16,6 +16,8 @@ import java.util.TreeMap;
  * @param cursorInfos the cursors, sorted by name
  * @param compactedRecords number of records between the start and the end of the log that compactions have removed
  * @param stableOffset offset at which readers stop: the first one of the oldest open Kafka transaction, or else the end offset
+ * @param archivedEndOffset offset below which the records are in the object store, or 0 if none is
+ * @param archivedBytes their share of {@code bytes}
  */
 public record LogDetails(
         LogInfo log,
@@ -24,12 +26,14 @@ public record LogDetails(
         long writerEpoch,
         List<CursorInfo> cursorInfos,
         long compactedRecords,
-        long stableOffset) {
+        long stableOffset,
+        long archivedEndOffset,
+        long archivedBytes) {
     public LogDetails {
         cursorInfos = List.copyOf(cursorInfos);
     }
 
-    /** Creates the details of a log without an open transaction. */
+    /** Creates the details of a log without an open transaction or archived records. */
     public LogDetails(
             LogInfo log,
             LogSettings settings,
@@ -37,7 +41,7 @@ public record LogDetails(
             long writerEpoch,
             List<CursorInfo> cursorInfos,
             long compactedRecords) {
-        this(log, settings, bytes, writerEpoch, cursorInfos, compactedRecords, log.endOffset());
+        this(log, settings, bytes, writerEpoch, cursorInfos, compactedRecords, log.endOffset(), 0, 0);
     }
 
     static LogDetails of(io.walnut.protocol.v1.LogInfo log, io.walnut.protocol.v1.LogDetails details) {
@@ -48,6 +52,8 @@ public record LogDetails(
                 LogInfo.of(log),
                 // Nodes omit a lag of 0.
                 LogSettings.of(details.getSettings())
+                        .withKeepLocal(Duration.ofMillis(details.getSettings().getKeepLocalMs()))
+                        .withKeepLocalBytes(details.getSettings().getKeepLocalBytes())
                         .withIdempotencyWindow(
                                 Duration.ofMillis(details.getSettings().getIdempotencyWindowMs()))
                         .withMinCompactionLag(
@@ -56,7 +62,9 @@ public record LogDetails(
                 details.getWriterEpoch(),
                 cursors,
                 details.getCompactedRecords(),
-                details.hasStableOffset() ? details.getStableOffset() : log.getEndOffset());
+                details.hasStableOffset() ? details.getStableOffset() : log.getEndOffset(),
+                details.getArchivedEndOffset(),
+                details.getArchivedBytes());
     }
 
     /** Returns the offsets of the cursors, sorted by name. */

@@ -26,6 +26,8 @@ public final class LogSettings {
             .withCompactByKey(false)
             .withKeepDeletes(Duration.ZERO)
             .withMinCompactionLag(Duration.ZERO)
+            .withKeepLocal(Duration.ZERO)
+            .withKeepLocalBytes(0)
             .withIdempotencyWindow(Duration.ZERO)
             .withCompression(Compression.NONE)
             .withMaxRecordBytes(0)
@@ -125,6 +127,29 @@ public final class LogSettings {
     /** Returns the window of idempotency keys in milliseconds, or 0 for the default. */
     public long idempotencyWindowMs() {
         return values.getIdempotencyWindowMs();
+    }
+
+    /**
+     * Moves records that were appended longer ago to the cluster's object store, from where they can be read as before. Needs {@code
+     * tier.location} on the nodes, and excludes compaction by key. Nodes of older releases ignore this setting.
+     */
+    public LogSettings withKeepLocal(Duration time) {
+        return with(values.toBuilder().setKeepLocalMs(millis(time)));
+    }
+
+    /** Returns the age at which records are archived, or 0. */
+    public long keepLocalMs() {
+        return values.getKeepLocalMs();
+    }
+
+    /** Like {@link #withKeepLocal}, but moves the oldest batches when the local ones take more bytes. If both are set, either suffices. */
+    public LogSettings withKeepLocalBytes(long limit) {
+        return with(values.toBuilder().setKeepLocalBytes(checked(limit)));
+    }
+
+    /** Returns the number of bytes beyond which batches are archived, or 0. */
+    public long keepLocalBytes() {
+        return values.getKeepLocalBytes();
     }
 
     /** Compresses the batches that are appended from now on. */

@@ -235,7 +235,7 @@ final class RecordFetcher {
     private void chooseEndpoint() {
         if (pinned != null) {
             endpoint = pinned;
-        } else if (retryUntil != null && damage.isAt(received.next())) {
+        } else if (retryUntil != null && (damage.isAt(received.next()) || waitsForArchive())) {
             useUnbalanced(cluster.router().after(endpoint)); // appends keep leading the router back to the leader
         } else if (retryUntil != null || endpoint.isEmpty()) {
             // The tails of a member that has failed are spread over the others. Any other retry follows the router.
@@ -363,14 +363,21 @@ final class RecordFetcher {
         if (received.isComplete()) {
             cancelStream(); // the log may have grown, and a node that took over would send the rest
         }
-        retryUntil = null;
-        failures.clear();
-        retries.reset();
+        // A node sends empty pages while it waits for its archive. They must not extend the deadline.
+        if (received.next() > before || message.getAtEnd() || !waitsForArchive()) {
+            retryUntil = null;
+            failures.clear();
+            retries.reset();
+        }
         if (tail && message.getSealed() && received.next() >= message.getEndOffset()) {
             ended = true;
         } else if (tail && pinned == null && !balanced && message.getAtEnd() && !received.isComplete()) {
             rebalanceTail();
         }
+    }
+
+    private boolean waitsForArchive() {
+        return failures.last() instanceof WalnutException.ArchiveUnavailable;
     }
 
     private void streamEnded(@Nullable Throwable failure) {
@@ -475,7 +482,9 @@ final class RecordFetcher {
         if (pinned != null) {
             return retries.pauseMillisBeforeSameNode(endpoint);
         }
-        if (failure instanceof WalnutException.Overloaded || failure instanceof WalnutException.PermissionDenied) {
+        if (failure instanceof WalnutException.Overloaded
+                || failure instanceof WalnutException.PermissionDenied
+                || failure instanceof WalnutException.ArchiveUnavailable) {
             diverted = false; // the member is in order, and other readers may use it
         } else {
             cluster.balancer().avoid(endpoint);

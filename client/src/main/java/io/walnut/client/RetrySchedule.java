@@ -89,6 +89,7 @@ final class RetrySchedule {
     private boolean isRedirected(String endpoint, WalnutException failure, String leaderAddress) {
         if (failure.code() == ErrorCode.ERROR_CODE_OVERLOADED
                 || failure.code() == ErrorCode.ERROR_CODE_STORAGE_FULL
+                || failure.code() == ErrorCode.ERROR_CODE_ARCHIVE_UNAVAILABLE
                 || failure.code() == ErrorCode.ERROR_CODE_CHECKSUM_MISMATCH) {
             // This is the right node, but it cannot serve the call at the moment.
             return false;

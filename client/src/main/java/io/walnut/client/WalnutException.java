@@ -416,6 +416,18 @@ public abstract sealed class WalnutException extends RuntimeException {
         }
     }
 
+    /**
+     * Thrown if records are archived, and the object store did not deliver them intact before the deadline. No record was skipped, so the
+     * read can be repeated from the same offset.
+     */
+    public static final class ArchiveUnavailable extends WalnutException {
+        private static final long serialVersionUID = 1L;
+
+        ArchiveUnavailable(Facts facts) {
+            super(facts);
+        }
+    }
+
     /** Thrown if the write-ahead log of a node has failed. Other nodes may still serve the call. */
     public static final class NodeFailed extends WalnutException {
         private static final long serialVersionUID = 1L;

@@ -54,6 +54,7 @@ class ClientErrorsTest {
         "FENCED, false, false",
         "STORAGE_FULL, true, false",
         "HEAP_FULL, false, false",
+        "ARCHIVE_UNAVAILABLE, true, false",
         "NODE_FAILED, true, false",
         "INTERNAL, false, true",
     })

@@ -29,6 +29,7 @@ import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.service.group.GroupReplica;
 import io.walnut.node.support.BuildVersion;
 import io.walnut.node.task.CriticalSection;
+import io.walnut.node.tier.TieredStorage;
 import io.walnut.text.SystemErrors;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -145,11 +146,14 @@ public final class Node implements AutoCloseable {
             raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
             LeaderRequests toLeader = new LeaderRequests();
             raft = toLeader.servedBy(raft);
+            TieredStorage tier = opened(opened, new TieredStorage(config));
             RaftGroupNode group = opened(opened, RaftGroupNode.start(raft, onFailure));
+            group.logs().readArchiveWith(tier.reader());
             GroupReplica replica = opened(opened, new GroupReplica(group, config.nodeId(), directory.keys()));
             GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
             LogMaintenance maintenance = opened(opened, new LogMaintenance(group, leader, config));
             opened(opened, new CapacityWatch(group, leader, config));
+            opened(opened, tier.start(group, leader, metrics));
             ClusterOperations cluster =
                     new ClusterOperations(group, reports, config, BuildVersion.version(), InstantSource.system());
             NodeService service = opened(

@@ -47,6 +47,7 @@ public record NodeConfig(
         long catchUpBytes,
         SecurityConfig security,
         TracingConfig tracing,
+        TierConfig tier,
         Optional<ObjectStoreConfig> tierStore) {
 
     /** When a node with an empty directory only waits for an existing cluster, and does not help to found one. */
@@ -168,6 +169,7 @@ public record NodeConfig(
                 get(values, Settings.CATCH_UP_BYTES),
                 SecurityConfig.of(values),
                 TracingConfig.of(values),
+                TierConfig.of(values),
                 ObjectStoreConfig.ofTier(values));
         config.checkConsistency();
         return config;

@@ -205,6 +205,53 @@ final class Settings {
             "none",
             noneOr(ObjectStoreConfig::checkLocation),
             "where archived records are stored: s3://BUCKET/PREFIX, or a directory that all members share");
+    static final Setting<Duration> TIER_INTERVAL = new Setting<>(
+            "tier.interval",
+            "1s",
+            duration(Duration.ofMillis(20), Duration.ofMinutes(1)),
+            "how often the leader looks for records to archive");
+    static final Setting<Long> TIER_PACK_SIZE = new Setting<>(
+            "tier.pack-size",
+            "32MiB",
+            bytes(4 * KIB, 128 * MIB),
+            "size of the objects that the leader writes; at most a 32nd of the heap is used");
+    static final Setting<Long> TIER_BLOCK_SIZE = new Setting<>(
+            "tier.block-size", "1MiB", bytes(256, 8 * MIB), "size of the parts in which new objects will be read");
+    static final Setting<Duration> TIER_MAX_DELAY = new Setting<>(
+            "tier.max-delay",
+            "10m",
+            duration(Duration.ofMillis(20), Duration.ofDays(7)),
+            "longest time for which records that are due wait for others to fill an object");
+    static final Setting<Duration> TIER_DELETE_DELAY = new Setting<>(
+            "tier.delete-delay",
+            "24h",
+            duration(Duration.ofMillis(100), Duration.ofDays(365)),
+            "how long an unused object stays in the store, for backups in progress and members that lag");
+    static final Setting<Duration> TIER_READ_TIMEOUT = new Setting<>(
+            "tier.read-timeout",
+            "10s",
+            duration(Duration.ofMillis(100), Duration.ofMinutes(10)),
+            "longest time for which a reader waits for one block from the store");
+    static final Setting<Long> TIER_CACHE_SIZE = new Setting<>(
+            "tier.cache-size",
+            "128MiB",
+            bytes(4 * KIB, 64 * GIB),
+            "heap for archived blocks and read-ahead; at most a 12th of the heap is used");
+    static final Setting<Long> TIER_SCRUB_RATE = new Setting<>(
+            "tier.scrub-rate",
+            "1MiB",
+            bytes(0, GIB),
+            "bytes per second that the leader downloads to verify the archive; 0 for no scrub");
+    static final Setting<Duration> TIER_SCRUB_INTERVAL = new Setting<>(
+            "tier.scrub-interval",
+            "30d",
+            duration(Duration.ofMillis(100), Duration.ofDays(365)),
+            "shortest time between the starts of two such scrubs by one node");
+    static final Setting<Boolean> TIER_COPY_INHERITED = new Setting<>(
+            "tier.copy-inherited",
+            "true",
+            Settings::bool,
+            "whether a cluster that has taken over from another one copies the archive, which that one could delete");
     static final Setting<Optional<String>> TIER_S3_ENDPOINT = new Setting<>(
             "tier.s3.endpoint",
             "none",
@@ -334,6 +381,16 @@ final class Settings {
             TRACING_SAMPLE_RATE,
             TRACING_MAX_RATE,
             TIER_LOCATION,
+            TIER_INTERVAL,
+            TIER_PACK_SIZE,
+            TIER_BLOCK_SIZE,
+            TIER_MAX_DELAY,
+            TIER_DELETE_DELAY,
+            TIER_READ_TIMEOUT,
+            TIER_CACHE_SIZE,
+            TIER_SCRUB_RATE,
+            TIER_SCRUB_INTERVAL,
+            TIER_COPY_INHERITED,
             TIER_S3_ENDPOINT,
             TIER_S3_REGION,
             TIER_S3_PATH_STYLE,

@@ -134,6 +134,7 @@ public final class GrpcErrors {
             Map.entry(ErrorCode.ERROR_CODE_FENCED, Status.FAILED_PRECONDITION),
             Map.entry(ErrorCode.ERROR_CODE_STORAGE_FULL, Status.RESOURCE_EXHAUSTED),
             Map.entry(ErrorCode.ERROR_CODE_HEAP_FULL, Status.RESOURCE_EXHAUSTED),
+            Map.entry(ErrorCode.ERROR_CODE_ARCHIVE_UNAVAILABLE, Status.UNAVAILABLE),
             Map.entry(ErrorCode.ERROR_CODE_NODE_FAILED, Status.UNAVAILABLE),
             Map.entry(ErrorCode.ERROR_CODE_INTERNAL, Status.INTERNAL),
             Map.entry(ErrorCode.ERROR_CODE_OFFSET_MISMATCH, Status.ABORTED),

@@ -60,12 +60,17 @@ final class LogMessages {
                         .setMaxAppendsPerSecond(policy.maxAppendsPerSecond()))
                 .setBytes(log.details().bytes())
                 .setWriterEpoch(log.details().writerEpoch())
-                .setCompactedRecords(log.compactedRecords());
+                .setCompactedRecords(log.compactedRecords())
+                .setArchivedEndOffset(log.archived().endOffset())
+                .setArchivedBytes(log.archived().bytes());
         if (policy.minCompactionLagMs() != 0) { // for older clients, an unknown field makes equal settings differ
             answer.getSettingsBuilder().setMinCompactionLagMs(policy.minCompactionLagMs());
         }
         if (policy.idempotencyWindowMs() != 0) {
             answer.getSettingsBuilder().setIdempotencyWindowMs(policy.idempotencyWindowMs());
+        }
+        if (policy.archives()) {
+            answer.getSettingsBuilder().setKeepLocalMs(policy.keepLocalMs()).setKeepLocalBytes(policy.keepLocalBytes());
         }
         if (log.stableOffset() < log.details().info().endOffset()) {
             answer.setStableOffset(log.stableOffset());

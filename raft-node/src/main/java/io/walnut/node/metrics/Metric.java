@@ -68,6 +68,8 @@ public enum Metric {
     WALNUT_ALARMS_UNREACHABLE(ALARMS, GAUGE, "Members with the alarm unreachable."),
     WALNUT_ALARMS_SECURITY(ALARMS, GAUGE, "Members with the alarm security."),
     WALNUT_ALARMS_FUTURE_TIME(ALARMS, GAUGE, "Members with the alarm future-time."),
+    WALNUT_ALARMS_ARCHIVE(ALARMS, GAUGE, "Members with the alarm archive."),
+    WALNUT_ALARMS_ARCHIVE_DAMAGE(ALARMS, GAUGE, "Members with the alarm archive-damage."),
     WALNUT_ALARMS_HEAP(ALARMS, GAUGE, "Members with the alarm heap."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),
@@ -131,6 +133,15 @@ public enum Metric {
             STORAGE,
             GAUGE,
             "Time for which the last snapshot held up applying. Absent until this process has taken one."),
+    WALNUT_TIER_PACKS(
+            STORAGE, GAUGE, "Objects with archived records, including unused ones that wait for their deletion."),
+    WALNUT_TIER_SIZE_BYTES(STORAGE, GAUGE, "Size of those objects."),
+    WALNUT_TIER_INHERITED_PACKS(
+            STORAGE, GAUGE, "Needed objects that still belong to the cluster from which this one took over."),
+    WALNUT_TIER_BACKLOG_BYTES(
+            STORAGE, GAUGE, "Estimate of the local bytes that are due to be archived; 0 on followers."),
+    WALNUT_TIER_UPLOADED_BYTES_TOTAL(STORAGE, COUNTER, "Bytes written to the archive."),
+    WALNUT_TIER_FETCHED_BYTES_TOTAL(STORAGE, COUNTER, "Bytes downloaded from the archive for reads and searches."),
     WALNUT_INDEX_FILES(STORAGE, GAUGE, "Files of the index of batches, without their copies."),
     WALNUT_INDEX_REPAIRED_FILES(STORAGE, GAUGE, "Index files repaired or rebuilt since the last snapshot was loaded."),
     WALNUT_STATE_VERSION(STORAGE, GAUGE, "Version of the replicated state that this node has applied."),

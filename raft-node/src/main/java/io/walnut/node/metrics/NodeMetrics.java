@@ -105,6 +105,16 @@ public final class NodeMetrics {
         gauge(metric.toString(), value);
     }
 
+    /** Registers a counter whose value is kept elsewhere. */
+    public void counter(Metric metric, LongSupplier value) {
+        registry.register(metric.baseName(), new Counter() {
+            @Override
+            public long getCount() {
+                return value.getAsLong();
+            }
+        });
+    }
+
     /** Registers a gauge with any number of series. */
     public void series(Metric metric, Supplier<List<Sample>> samples) {
         series.put(metric, samples);

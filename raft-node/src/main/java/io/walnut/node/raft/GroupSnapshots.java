@@ -1,5 +1,6 @@
 package io.walnut.node.raft;
 
+import io.walnut.node.raft.clean.SpacePressure;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -10,6 +11,7 @@ import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.impl.Applier;
@@ -169,6 +171,11 @@ public final class GroupSnapshots implements SnapshotTimer.Member {
     @Override
     public boolean isShortOfSpace() {
         return disk.problem().isPresent();
+    }
+
+    @Override
+    public Duration freeingInterval(Duration usual) {
+        return storage.pressure(disk::freeBytes).isHigh() ? SpacePressure.INTERVAL : usual;
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.clean.SpacePressure;
 import io.walnut.node.raft.health.WalSize;
 import io.walnut.node.raft.repair.DamagedStart;
 import io.walnut.node.raft.repair.StorageMaintenance;
@@ -22,6 +23,7 @@ import java.nio.file.Path;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -133,9 +135,9 @@ public final class GroupStorage implements StateStorage {
      *
      * @param history returns the id that distinguishes this group from others with the same cluster id
      */
-    void startMaintenance(RaftServer.Division division, Supplier<String> history) {
-        maintenance.start(
-                new MemberStore(division, state, snapshots, terms, directory, walOptions.segmentBytes(), history));
+    void startMaintenance(RaftServer.Division division, Supplier<String> history, LongSupplier freeBytes) {
+        maintenance.start(new MemberStore(
+                division, state, snapshots, terms, directory, walOptions.segmentBytes(), history, pressure(freeBytes)));
     }
 
     StorageMaintenance maintenance() {
@@ -252,6 +254,10 @@ public final class GroupStorage implements StateStorage {
     boolean hasMuchToFree() {
         Wal open = wal;
         return open != null && unneededBytes(open) >= walOptions.segmentBytes();
+    }
+
+    SpacePressure pressure(LongSupplier freeBytes) {
+        return new SpacePressure(state, freeBytes, walOptions.segmentBytes());
     }
 
     private long unneededBytes(Wal open) {

@@ -1,12 +1,15 @@
 package io.walnut.node.raft;
 
 import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -19,6 +22,7 @@ import java.util.function.Consumer;
 public final class LogView {
     private final LogsState state;
     private final GroupStorage storage;
+    private volatile ArchiveReader archive = ArchiveReader.NONE;
 
     LogView(LogsState state, GroupStorage storage) {
         this.state = state;
@@ -37,7 +41,7 @@ public final class LogView {
 
     /** Returns the offset of the first record appended at or after a time, or the end of the log. Empty if it is gone. */
     public Optional<Long> offsetAt(long logId, long timestampMs) {
-        return state.index().offsetAt(logId, timestampMs);
+        return pages().offsetAt(logId, timestampMs);
     }
 
     /** Returns the cursors of a log, sorted by name. */
@@ -60,14 +64,24 @@ public final class LogView {
         return state.maintenance();
     }
 
+    /** Lets the readers that are created from now on read archived records. */
+    public void readArchiveWith(ArchiveReader reader) {
+        archive = reader;
+    }
+
+    /** Returns a verified copy of the command in an entry. */
+    public ByteBuffer readCommand(long lsn) throws IOException {
+        return storage.readCommand(lsn, null);
+    }
+
     /** Returns a reader of the records of logs. */
     public PageReader pages() {
-        return new PageReader(state::index, lsn -> storage.readCommand(lsn, null));
+        return new PageReader(state::index, this::readCommand, archive);
     }
 
     /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
     public PageReader pages(Consumer<Runnable> release) {
-        return new PageReader(state::index, lsn -> storage.readCommand(lsn, release));
+        return new PageReader(state::index, lsn -> storage.readCommand(lsn, release), archive);
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */

@@ -3,16 +3,21 @@ package io.walnut.node.read;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.batch.RecordPage.Run;
+import io.walnut.node.pack.ArchivedBatch;
+import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.BatchReader;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -31,6 +36,7 @@ public final class PageReader {
 
     private final Supplier<LogIndex> index;
     private final BatchReader.Source commands;
+    private final ArchiveReader archive;
 
     /**
      * What to read. A page has at least one batch if there is one, even if that exceeds a limit.
@@ -39,6 +45,7 @@ public final class PageReader {
      * @param maxBytes of the batches that are examined, whether their records match or not
      * @param filter null for all records
      * @param keepsKafkaBatches whether a batch that a Kafka producer compressed stays in its stored form, if all its records are wanted
+     * @param patience how long to wait for a request to the archive before returning a page without records; null to wait for its outcome
      */
     public record Query(
             long fromOffset,
@@ -46,7 +53,18 @@ public final class PageReader {
             long maxRecords,
             long maxBytes,
             @Nullable Predicate<BatchView> filter,
-            boolean keepsKafkaBatches) {
+            boolean keepsKafkaBatches,
+            @Nullable Duration patience) {
+        public Query(
+                long fromOffset,
+                long toOffset,
+                long maxRecords,
+                long maxBytes,
+                @Nullable Predicate<BatchView> filter,
+                boolean keepsKafkaBatches) {
+            this(fromOffset, toOffset, maxRecords, maxBytes, filter, keepsKafkaBatches, null);
+        }
+
         public Query(
                 long fromOffset, long toOffset, long maxRecords, long maxBytes, @Nullable Predicate<BatchView> filter) {
             this(fromOffset, toOffset, maxRecords, maxBytes, filter, false);
@@ -64,7 +82,13 @@ public final class PageReader {
         }
     }
 
+    /** Creates a reader for which archived records are unavailable. */
     public PageReader(Supplier<LogIndex> index, BatchReader.Source commands) {
+        this(index, commands, ArchiveReader.NONE);
+    }
+
+    public PageReader(Supplier<LogIndex> index, BatchReader.Source commands, ArchiveReader archive) {
+        this.archive = archive;
         this.index = index;
         this.commands = commands;
     }
@@ -76,18 +100,145 @@ public final class PageReader {
 
     /** Reads a page. Empty if the log is gone, or the first offset was trimmed. */
     public Optional<RecordPage> read(long logId, Query query) throws UnreadableException {
-        LogIndex.Span span = span(logId, query).orElse(null);
+        Extents archived = index().archive().extents(logId);
+        LogIndex.Span span =
+                (query.fromOffset < archived.endOffset() ? index().span(logId, 0, 0) : span(logId, query)).orElse(null);
         if (span == null || query.fromOffset < span.log().startOffset()) {
             return Optional.empty();
         }
         OffsetRanges removed = span.compaction().removed();
-        BatchReader reader = new BatchReader(commands, logId);
+        if (query.fromOffset < archived.endOffset()) {
+            return Optional.of(readArchived(archived, removed, query));
+        }
+        try {
+            BatchReader reader = new BatchReader(commands, logId);
+            RecordPage page = page(
+                    span.batches(),
+                    number -> {
+                        AppendItem item = reader.read(span.batches().get(number));
+                        return new Content(item.bytes(), item.crc32c());
+                    },
+                    removed,
+                    query);
+            if (page.nextOffset() > query.fromOffset || isLocal(logId, query.fromOffset)) {
+                return Optional.of(page);
+            }
+        } catch (UnreadableException e) {
+            if (isLocal(logId, query.fromOffset)) {
+                throw e;
+            }
+        }
+        return read(logId, query); // the local copy was released meanwhile, which happens only once
+    }
+
+    /** Returns false if the offset is archived or trimmed, or the log is gone. */
+    private boolean isLocal(long logId, long offset) {
+        return offset >= index().archive().extents(logId).endOffset()
+                && index().describe(logId)
+                        .filter(log -> offset >= log.startOffset())
+                        .isPresent();
+    }
+
+    private RecordPage readArchived(Extents archived, OffsetRanges removed, Query query) throws UnreadableException {
+        ArchiveIndex known = index().archive();
+        long first = skipGap(removed, query.fromOffset, query);
+        long wanted =
+                Math.min(query.toOffset - first, query.filter == null ? Math.max(1, query.maxRecords) : Long.MAX_VALUE);
+        try {
+            List<ArchivedBatch> batches = first >= Math.min(query.toOffset, archived.endOffset())
+                    ? List.of()
+                    : archive.read(
+                            known,
+                            archived,
+                            first,
+                            first + wanted,
+                            Math.clamp(wanted, 1, MOST_BATCHES),
+                            query.patience);
+            return page(
+                    batches.stream()
+                            .map(batch -> known.visible(batch.location()))
+                            .toList(),
+                    number -> content(batches.get(number)),
+                    removed,
+                    query);
+        } catch (ArchiveUnavailableException e) {
+            throw new UnreadableException(first + 1, e);
+        }
+    }
+
+    private static Content content(ArchivedBatch batch) throws AcceptedLossException {
+        ByteBuffer bytes = batch.bytes();
+        if (bytes == null) {
+            throw new AcceptedLossException(batch.location().lsn());
+        }
+        return new Content(bytes, batch.crc32c());
+    }
+
+    /** Like {@link LogIndex#locate}, but also finds archived batches, and may then return fewer. */
+    List<BatchLocation> locate(long logId, long offset, int limit) throws ArchiveUnavailableException {
+        List<BatchLocation> local =
+                index().locate(logId, offset, limit); // first, because batches only ever move to the archive
+        ArchiveIndex known = index().archive();
+        Extents archived = known.extents(logId);
+        long from = Math.max(offset, archived.startOffset());
+        return from >= archived.endOffset()
+                ? local
+                : archive.read(known, archived, from, Long.MAX_VALUE, limit, null).stream()
+                        .map(batch -> known.visible(batch.location()))
+                        .toList();
+    }
+
+    /** Like {@link LogIndex#offsetAt}, but also exact for archived records. */
+    public Optional<Long> offsetAt(long logId, long timestampMs) {
+        return refine(
+                logId,
+                index().offsetAt(logId, timestampMs),
+                (known, extent, _) -> archive.offsetAt(known, extent, known.storedTime(timestampMs)));
+    }
+
+    /** Like {@link LogIndex#skipToRecordTime}, but also skips blocks within an extent. */
+    public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
+        return refine(
+                logId,
+                index().skipToRecordTime(logId, fromOffset, toOffset, timeMs),
+                (known, extent, offset) -> offset >= toOffset
+                        ? offset
+                        : Math.min(toOffset, archive.skipToRecordTime(known, extent, offset, timeMs)));
+    }
+
+    private interface ExtentSearch {
+        long find(ArchiveIndex known, Extent extent, long offset) throws ArchiveUnavailableException;
+    }
+
+    /** Continues a search of the index in the extent to which it has led. Like the index, throws {@link UncheckedIOException}. */
+    private Optional<Long> refine(long logId, Optional<Long> found, ExtentSearch search) {
+        ArchiveIndex known = index().archive();
+        return found.map(offset -> {
+            List<Extent> extents = known.extents(logId).from(offset);
+            try {
+                return extents.isEmpty() ? offset : Math.max(offset, search.find(known, extents.getFirst(), offset));
+            } catch (ArchiveUnavailableException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+
+    /** The stored bytes of a batch, and the checksum of its writer. */
+    private record Content(ByteBuffer bytes, int crc32c) {}
+
+    private interface Contents {
+        Content read(int number) throws IOException;
+    }
+
+    private static RecordPage page(List<BatchLocation> batches, Contents contents, OffsetRanges removed, Query query)
+            throws UnreadableException {
         List<Run> runs = new ArrayList<>();
         long next = skipGap(removed, query.fromOffset, query);
         long records = 0;
         long bytes = 0;
         int pieces = 0;
-        for (BatchLocation batch : span.batches()) {
+        for (int number = 0; number < batches.size(); number++) {
+            BatchLocation batch = batches.get(number);
             if (batch.endOffset() <= next) {
                 continue;
             }
@@ -99,7 +250,7 @@ public final class PageReader {
             }
             List<Run> parts = new ArrayList<>(1);
             try {
-                AppendItem item = reader.read(batch);
+                Content item = contents.read(number);
                 int gaps = removed.within(batch.baseOffset(), batch.endOffset()).size();
                 boolean uncut = query.filter == null && gaps == 0;
                 boolean asStored =
@@ -133,7 +284,7 @@ public final class PageReader {
             }
             next = skipGap(removed, next, query);
         }
-        return Optional.of(new RecordPage(runs, removed.within(query.fromOffset, next), next));
+        return new RecordPage(runs, removed.within(query.fromOffset, next), next);
     }
 
     /** A gap may have grown beyond the end that the caller knows, and a page must not. */

@@ -2,7 +2,6 @@ package io.walnut.node.read;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
@@ -26,6 +25,7 @@ public final class RecordHash {
 
     private final PageReader pages;
     private final long index;
+    private final boolean localOnly;
     private final MessageDigest sha = sha256();
     private final ByteBuffer numbers = ByteBuffer.allocate(3 * Long.BYTES);
     private long budget;
@@ -39,15 +39,21 @@ public final class RecordHash {
     /** The hash of the records before {@code next}. */
     public record Sum(Position next, long records, long high, long low) {}
 
-    private RecordHash(PageReader pages, long index, long maxBytes) {
+    private RecordHash(PageReader pages, long index, long maxBytes, boolean localOnly) {
+        this.localOnly = localOnly;
         this.pages = pages;
         this.index = index;
         this.budget = maxBytes;
     }
 
-    /** Hashes the records of the entries up to {@code index}. Stops before {@code to}, or after about {@code maxBytes}. */
-    public static Sum of(PageReader pages, long index, Position from, Position to, long maxBytes) throws IOException {
-        RecordHash hash = new RecordHash(pages, index, maxBytes);
+    /**
+     * Hashes the records of the entries up to {@code index}. Stops before {@code to}, or after about {@code maxBytes}.
+     *
+     * @param localOnly whether to leave out archived records
+     */
+    public static Sum of(PageReader pages, long index, Position from, Position to, long maxBytes, boolean localOnly)
+            throws IOException {
+        RecordHash hash = new RecordHash(pages, index, maxBytes, localOnly);
         try {
             Position next = hash.addLogs(from, to);
             return new Sum(next, hash.records, hash.high, hash.low);
@@ -83,14 +89,19 @@ public final class RecordHash {
 
     /** Returns the offset at which to continue. */
     private long addPage(LogInfo log, long offset, long end) throws IOException {
-        LogIndex.Span span = pages.index().span(log.id(), offset, AT_ONCE).orElse(null);
-        if (span == null) {
-            return end;
+        long first = localOnly
+                ? Math.max(offset, pages.index().archive().extents(log.id()).endOffset())
+                : offset;
+        List<BatchLocation> batches = pages.locate(log.id(), first, AT_ONCE);
+        long from = Math.max(
+                first,
+                pages.index().describe(log.id()).map(LogInfo::startOffset).orElse(end));
+        if (!batches.isEmpty() && batches.getLast().endOffset() <= from) {
+            return from; // they were trimmed meanwhile
         }
-        long from = Math.max(offset, span.log().startOffset());
         long to = Math.min(
                 end,
-                span.batches().stream()
+                batches.stream()
                         .filter(batch -> batch.lsn() <= index)
                         .mapToLong(BatchLocation::endOffset)
                         .max()
@@ -105,8 +116,11 @@ public final class RecordHash {
             page.runs().forEach(run -> addRun(name, run, from, to));
             return page.nextOffset();
         } catch (PageReader.UnreadableException e) {
-            boolean removed = pages.index().locate(log.id(), from, 1).stream()
-                    .noneMatch(batch -> batch.endOffset() == e.endOffset);
+            if (e.getCause() instanceof ArchiveUnavailableException unavailable) {
+                throw unavailable;
+            }
+            boolean removed =
+                    pages.locate(log.id(), from, 1).stream().noneMatch(batch -> batch.endOffset() == e.endOffset);
             if (removed || e.getCause() instanceof AcceptedLossException) {
                 return e.endOffset;
             }

@@ -79,17 +79,27 @@ public final class LogCatalog {
                 .flatMap(List::stream);
     }
 
-    /** Returns the settings of a log for retention by age and size, compaction and compression; all 0 if the log is gone. */
+    /** Returns the settings of a log for retention by age and size, compaction, archiving and compression; all 0 if the log is gone. */
     public Map<Setting, Long> storageSettings(long logId) {
         LogSettings retention = replica.settings(logId);
         LogPolicy policy = replica.policy(logId);
         return Map.of(
-                Setting.MAX_AGE_MS, retention.maxAgeMs(),
-                Setting.MAX_BYTES, retention.maxBytes(),
-                Setting.COMPACT_BY_KEY, policy.compactByKey() ? 1L : 0L,
-                Setting.KEEP_DELETES_MS, policy.keepDeletesMs(),
-                Setting.MIN_COMPACTION_LAG_MS, policy.minCompactionLagMs(),
-                Setting.COMPRESSION, policy.codec());
+                Setting.MAX_AGE_MS,
+                retention.maxAgeMs(),
+                Setting.MAX_BYTES,
+                retention.maxBytes(),
+                Setting.COMPACT_BY_KEY,
+                policy.compactByKey() ? 1L : 0L,
+                Setting.KEEP_DELETES_MS,
+                policy.keepDeletesMs(),
+                Setting.MIN_COMPACTION_LAG_MS,
+                policy.minCompactionLagMs(),
+                Setting.KEEP_LOCAL_MS,
+                policy.keepLocalMs(),
+                Setting.KEEP_LOCAL_BYTES,
+                policy.keepLocalBytes(),
+                Setting.COMPRESSION,
+                policy.codec());
     }
 
     /** Returns the writer epoch of a log; 0 if it has none or is gone. */
@@ -122,12 +132,10 @@ public final class LogCatalog {
     /** Creates {@code count} numbered logs, and returns the first. Only that one gets the attributes. */
     public LogInfo create(CallContext call, String name, int count, Map<Setting, Long> settings, String attributes)
             throws ServiceException {
-        return change(
-                call,
-                ServiceOperation.CREATE,
-                new LogSeries(name, Command.ANY_LOG, count),
-                0,
-                () -> add(new Command.CreateSeries(leader.nowMs(), name, count, settings, attributes)));
+        return change(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0, () -> {
+            leader.checkConfigured(settings);
+            return add(new Command.CreateSeries(leader.nowMs(), name, count, settings, attributes));
+        });
     }
 
     /** Adds logs with the settings of the first one. */
@@ -143,12 +151,10 @@ public final class LogCatalog {
     /** Changes the given settings of all logs, and replaces the attributes of the first one. */
     public void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, String attributes)
             throws ServiceException {
-        LogInfo _ = change(
-                call,
-                ServiceOperation.ALTER,
-                series,
-                0,
-                () -> leader.change(new Command.ConfigureSeries(series, changes, attributes)));
+        LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
+            leader.checkConfigured(changes);
+            return leader.change(new Command.ConfigureSeries(series, changes, attributes));
+        });
     }
 
     public void delete(CallContext call, LogSeries series) throws ServiceException {

@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.archive.Extents;
 import java.util.List;
 
 /**
@@ -13,7 +14,12 @@ import java.util.List;
  * @param stableOffset the offset at which readers stop
  */
 public record LogDescription(
-        LogDetails details, LogPolicy policy, long compactedRecords, List<CursorLag> cursors, long stableOffset) {
+        LogDetails details,
+        LogPolicy policy,
+        long compactedRecords,
+        List<CursorLag> cursors,
+        long stableOffset,
+        Extents archived) {
     /** A cursor, and the number of records that it has not passed. */
     public record CursorLag(String name, CursorState state, long lag) {}
 }

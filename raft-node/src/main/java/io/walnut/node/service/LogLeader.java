@@ -28,6 +28,9 @@ public interface LogLeader {
      */
     void requireStateVersion(int version) throws ServiceException;
 
+    /** Refuses the settings of a log if this node lacks the configuration to enforce them. */
+    void checkConfigured(Map<Setting, Long> settings) throws ServiceException;
+
     /**
      * Appends a batch. Does not block. The future completes when the batch is applied, and therefore durable on a majority.
      *

@@ -1,6 +1,7 @@
 package io.walnut.node.service;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
@@ -151,6 +152,9 @@ final class LogLookup {
         try {
             return query.get().orElseThrow(() -> ServiceException.notFound(log));
         } catch (UncheckedIOException e) {
+            if (e.getCause() instanceof ArchiveUnavailableException cause) {
+                throw ServiceException.archiveUnavailable("a part of log '" + log + "'", cause);
+            }
             throw ServiceException.of(
                     Code.NODE_FAILED,
                     "this node cannot read its index of log '" + log + "': "

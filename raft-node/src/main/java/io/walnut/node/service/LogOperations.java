@@ -237,6 +237,7 @@ public final class LogOperations {
 
     /** Switches to the version of the state that the settings need. A value of 0 needs none, because an older state has no other. */
     private Map<Setting, Long> supported(Map<Setting, Long> settings) throws ServiceException {
+        leader.checkConfigured(settings);
         Map<Setting, Long> kept = new HashMap<>(settings);
         for (var setting : settings.entrySet()) {
             if (setting.getKey().stateVersion() == LogIndex.VERSION) {
@@ -276,7 +277,8 @@ public final class LogOperations {
                 replica.policy(log.id()),
                 replica.compactedRecords(log.id()),
                 cursors,
-                replica.stableOffset(log));
+                replica.stableOffset(log),
+                replica.archived(log.id()));
     }
 
     private LogDescription descriptionAfterChange(String name) throws ServiceException {

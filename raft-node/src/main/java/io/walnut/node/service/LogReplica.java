@@ -12,6 +12,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -72,6 +73,9 @@ public interface LogReplica {
 
     /** Returns the cursors of a log, sorted by name. */
     Map<String, CursorState> cursors(String name);
+
+    /** Returns the archived part of a log; none if the log is gone. */
+    Extents archived(long logId);
 
     /** Returns the writer epoch of a log; 0 if the log is gone. */
     long writerEpoch(long logId);

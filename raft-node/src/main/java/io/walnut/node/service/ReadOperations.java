@@ -7,6 +7,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -120,12 +121,23 @@ public final class ReadOperations {
     /**
      * Like {@link #fetch}, but stops at an offset, and leaves whole batches that a Kafka producer has compressed in their stored form.
      * {@link BatchCompression} recognises and expands these.
+     *
+     * @param patience after this long a wait for the archive, the page ends at {@code fromOffset}, and a later call gets the records
      */
     public RecordPage fetchAsStored(
-            CallContext call, LogInfo log, long fromOffset, long toOffset, long maxBytes, Consumer<Runnable> release)
+            CallContext call,
+            LogInfo log,
+            long fromOffset,
+            long toOffset,
+            long maxBytes,
+            Duration patience,
+            Consumer<Runnable> release)
             throws ServiceException {
         return fetch(
-                call, log, new PageReader.Query(fromOffset, toOffset, Long.MAX_VALUE, maxBytes, null, true), release);
+                call,
+                log,
+                new PageReader.Query(fromOffset, toOffset, Long.MAX_VALUE, maxBytes, null, true, patience),
+                release);
     }
 
     /** Returns the offset below which no record of a log belongs to an open transaction. */

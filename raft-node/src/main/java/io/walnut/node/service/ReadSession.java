@@ -4,6 +4,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -19,6 +20,9 @@ final class ReadSession implements AutoCloseable {
     private static final long PAGE_BYTES = 600 << 10;
 
     private static final long SHORTEST_HEARTBEAT_MS = 500;
+
+    /** Clients leave a node that is silent, some of them after 200 ms. */
+    private static final Duration ARCHIVE_PATIENCE = Duration.ofMillis(75);
 
     private final LogReplica replica;
     private final MeteredReader reader;
@@ -70,7 +74,10 @@ final class ReadSession implements AutoCloseable {
                 || replica.compaction(log.id()).cleanOffset() > 0;
     }
 
-    /** The page is empty at the end of the log. It is also empty while a rate is exceeded, which shows the client that the node is alive. */
+    /**
+     * The page is empty at the end of the log. It is also empty while a rate is exceeded or the archive is slow, which shows the client
+     * that the node is alive.
+     */
     private RecordPage page(LogInfo log, long from, long maxRecords, long maxBytes) throws ServiceException {
         // Waits first, so that a client that does not read holds no page and no segment.
         if (from >= log.endOffset() || !awaitReady()) {
@@ -78,7 +85,14 @@ final class ReadSession implements AutoCloseable {
         }
         RecordPage page = reader.read(
                 log,
-                new PageReader.Query(from, log.endOffset(), maxRecords, Math.min(PAGE_BYTES, maxBytes), spec.filter()),
+                new PageReader.Query(
+                        from,
+                        log.endOffset(),
+                        maxRecords,
+                        Math.min(PAGE_BYTES, maxBytes),
+                        spec.filter(),
+                        false,
+                        ARCHIVE_PATIENCE),
                 borrowed::add);
         if (page == null) {
             close();

@@ -2,6 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.raft.state.SubmitException;
+import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.wal.logs.Result;
 import java.io.Serial;
@@ -51,7 +52,8 @@ public abstract sealed class ServiceException extends Exception {
         UNAUTHENTICATED,
         PERMISSION_DENIED,
         REFUSED,
-        HEAP_FULL
+        HEAP_FULL,
+        ARCHIVE_UNAVAILABLE
     }
 
     private final Code code;
@@ -74,7 +76,8 @@ public abstract sealed class ServiceException extends Exception {
     /** Returns whether the same request may succeed later or at another node. */
     public boolean isRetryable() {
         return switch (code) {
-            case OUTCOME_UNKNOWN, OVERLOADED, NOT_LEADER, UNAVAILABLE, STORAGE_FULL, NODE_FAILED -> true;
+            case OUTCOME_UNKNOWN, OVERLOADED, NOT_LEADER, UNAVAILABLE, STORAGE_FULL, NODE_FAILED, ARCHIVE_UNAVAILABLE ->
+                true;
             // The bytes were damaged in transit, and the sender still has the correct ones.
             case CHECKSUM_MISMATCH -> true;
             default -> false;
@@ -294,6 +297,14 @@ public abstract sealed class ServiceException extends Exception {
                 leader.map(id -> "node " + nodeId + " is not the leader; " + id + " is")
                         .orElse("node " + nodeId + " is not the leader, and knows no leader at the moment"),
                 leader);
+    }
+
+    /** Returns the error for archived records that cannot be read. {@code what} names them, in the singular. */
+    public static ServiceException archiveUnavailable(String what, ArchiveUnavailableException cause) {
+        return of(
+                Code.ARCHIVE_UNAVAILABLE,
+                what + " is archived, and unavailable at the moment (" + cause.getMessage()
+                        + "); try again later, and see 'walnut alarm ls'");
     }
 
     public static ServiceException notFound(String log) {

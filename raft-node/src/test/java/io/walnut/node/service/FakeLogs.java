@@ -22,6 +22,7 @@ import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
@@ -430,6 +431,14 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     public void close() {
         batcher.close();
     }
+
+    @Override
+    public Extents archived(long logId) {
+        return Extents.NONE;
+    }
+
+    @Override
+    public void checkConfigured(Map<LogPolicy.Setting, Long> settings) {}
 
     @Override
     public long writerEpoch(long logId) {

@@ -113,7 +113,7 @@ class TransactionOperationsTest {
         assertThat(reads.fetch(CALL, member.log("log"), 0, 9, 999, borrowed::add)
                         .nextOffset())
                 .isEqualTo(1);
-        assertThat(reads.fetchAsStored(CALL, member.log("log"), 0, 3, 999, borrowed::add)
+        assertThat(reads.fetchAsStored(CALL, member.log("log"), 0, 3, 999, Duration.ZERO, borrowed::add)
                         .runs())
                 .hasSize(3);
         end(true);
@@ -153,7 +153,7 @@ class TransactionOperationsTest {
         assertThat(member.log("log").endOffset()).isEqualTo(4);
         assertThat(member.service.logs().recordCount(member.log("log"))).isEqualTo(2);
         var all = new RecordHash.Position("", 0);
-        assertThat(RecordHash.of(member.group.logs().pages(), Long.MAX_VALUE, all, all, 1 << 20)
+        assertThat(RecordHash.of(member.group.logs().pages(), Long.MAX_VALUE, all, all, 1 << 20, false)
                         .records())
                 .isEqualTo(2);
     }

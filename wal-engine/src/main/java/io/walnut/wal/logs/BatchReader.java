@@ -34,7 +34,9 @@ public final class BatchReader {
      */
     public AppendItem read(BatchLocation location) throws IOException {
         if (location.lsn() != commandLsn) {
-            items = items(location.lsn());
+            ByteBuffer command = source.readCommand(location.lsn());
+            commandBytes = command.remaining();
+            items = items(command, location.lsn());
             commandLsn = location.lsn();
         }
         if (location.slot() >= items.size()) {
@@ -64,10 +66,9 @@ public final class BatchReader {
                 item.keys().withoutFingerprints());
     }
 
-    private List<AppendItem> items(long lsn) throws IOException {
+    /** Returns the batches of the command at an LSN, as views of its bytes. */
+    public static List<AppendItem> items(ByteBuffer command, long lsn) throws IOException {
         try {
-            ByteBuffer command = source.readCommand(lsn);
-            commandBytes = command.remaining();
             return switch (Command.decode(command)) {
                 case Command.Append append -> append.items();
                 case Command.Transaction transaction -> transaction.items();

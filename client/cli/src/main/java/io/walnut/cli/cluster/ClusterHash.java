@@ -60,11 +60,18 @@ public final class ClusterHash {
 
     /** Like {@link #of(Walnut)}, for members that may be reachable only at these endpoints. */
     public static ClusterHash of(Walnut walnut, String endpoints) {
+        return of(walnut, endpoints, false);
+    }
+
+    /** Like {@link #of(Walnut, String)}, but can leave out archived records. */
+    public static ClusterHash of(Walnut walnut, String endpoints, boolean localOnly) {
         ClusterHash hash = new ClusterHash(walnut, MemberAddresses.of(walnut, endpoints));
-        HashResponse range = hash.compare(HashRequest.newBuilder());
+        HashResponse range = hash.compare(HashRequest.newBuilder().setLocalOnly(localOnly));
         while (!range.getNext().getLog().isEmpty()) {
-            range = hash.compare(
-                    HashRequest.newBuilder().setIndex(range.getIndex()).setFrom(range.getNext()));
+            range = hash.compare(HashRequest.newBuilder()
+                    .setLocalOnly(localOnly)
+                    .setIndex(range.getIndex())
+                    .setFrom(range.getNext()));
         }
         return hash;
     }
@@ -117,6 +124,7 @@ public final class ClusterHash {
             // A later attempt must not include newer records, which are the most likely ones to be removed.
             next.setIndex(first.getIndex());
             HashRequest range = HashRequest.newBuilder()
+                    .setLocalOnly(next.getLocalOnly())
                     .setFrom(next.getFrom())
                     .setTo(first.getNext())
                     .setIndex(first.getIndex())

@@ -15,6 +15,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 
 /** {@code walnut cluster hash}. */
 @Command(
@@ -30,6 +31,9 @@ public final class HashCommand implements Callable<Integer>, PrintingCommand {
     @Mixin
     ClientOptions client;
 
+    @Option(names = "--local", description = "Leave out archived records, which each member would download.")
+    boolean local;
+
     public HashCommand(Terminal terminal) {
         this.terminal = terminal;
     }
@@ -38,7 +42,7 @@ public final class HashCommand implements Callable<Integer>, PrintingCommand {
     public Integer call() throws IOException {
         ClusterHash hash;
         try (Walnut walnut = client.connect(terminal)) {
-            hash = ClusterHash.of(walnut, client.endpoints);
+            hash = ClusterHash.of(walnut, client.endpoints, local);
         }
         client.output()
                 .print(

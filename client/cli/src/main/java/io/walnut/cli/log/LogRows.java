@@ -24,6 +24,14 @@ public final class LogRows {
         row.put("max_age_ms", orNull(details.settings().maxAgeMs()));
         row.put("max_records", orNull(details.settings().maxRecords()));
         row.put("max_bytes", orNull(details.settings().maxBytes()));
+        if (details.archivedEndOffset() > 0
+                || details.settings().keepLocalMs() > 0
+                || details.settings().keepLocalBytes() > 0) {
+            row.put("keep_local_ms", orNull(details.settings().keepLocalMs()));
+            row.put("keep_local_bytes", orNull(details.settings().keepLocalBytes()));
+            row.put("archived_end_offset", details.archivedEndOffset());
+            row.put("archived_bytes", details.archivedBytes());
+        }
         row.put("idle_seal_ms", orNull(details.settings().idleSealMs()));
         row.put("compact_by_key", details.settings().compactByKey());
         row.put("keep_deletes_ms", orNull(details.settings().keepDeletesMs()));

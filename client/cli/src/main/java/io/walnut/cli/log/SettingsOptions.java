@@ -6,6 +6,7 @@ import io.walnut.cli.options.UsageErrors;
 import io.walnut.client.LogSettings;
 import io.walnut.client.LogSettings.Compression;
 import java.time.Duration;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
@@ -46,6 +47,15 @@ public final class SettingsOptions {
             description = "Seal the log when nothing has been appended for this long: 30m, 1d; none to leave it open.")
     @Nullable
     Duration sealIdle;
+
+    @Option(
+            names = "--keep-local",
+            paramLabel = "TIME|SIZE",
+            converter = KeepLocalConverter.class,
+            description =
+                    "Move records beyond this age or size to the nodes' tier.location: 6h, 10GiB; all to keep new records on the disks.")
+    @Nullable
+    LogSettings keepLocal;
 
     @Option(names = "--compact-by-key", negatable = true, description = "Keep only the newest record of each key.")
     @Nullable
@@ -109,6 +119,10 @@ public final class SettingsOptions {
         settings = maxAge == null ? settings : settings.withMaxAge(maxAge);
         settings = maxRecords == null ? settings : settings.withMaxRecords(maxRecords);
         settings = maxBytes == null ? settings : settings.withMaxBytes(maxBytes);
+        settings = keepLocal == null
+                ? settings
+                : settings.withKeepLocal(Duration.ofMillis(keepLocal.keepLocalMs()))
+                        .withKeepLocalBytes(keepLocal.keepLocalBytes());
         settings = compactByKey == null ? settings : settings.withCompactByKey(compactByKey);
         settings = keepDeletes == null ? settings : settings.withKeepDeletes(keepDeletes);
         settings = compactionLag == null ? settings : settings.withMinCompactionLag(compactionLag);
@@ -125,6 +139,24 @@ public final class SettingsOptions {
         @Override
         public Duration convert(String text) {
             return text.equalsIgnoreCase(NONE) ? Duration.ZERO : new ClientOptions.TimeConverter().convert(text);
+        }
+    }
+
+    /** Parses a time, a size or {@code all}. A size must end with B, because 10m could otherwise be either. */
+    static final class KeepLocalConverter implements ITypeConverter<LogSettings> {
+        @Override
+        public LogSettings convert(String text) {
+            String value = text.strip().toLowerCase(Locale.ROOT);
+            if (value.equals("all")) {
+                return LogSettings.KEEP_ALL;
+            }
+            if (!value.matches(".*[1-9].*[bsmhd]")) {
+                throw new TypeConversionException("found '" + text
+                        + "', expected a time such as 6h, a size such as 10GiB, or all. 1B moves all records");
+            }
+            return value.endsWith("b")
+                    ? LogSettings.KEEP_ALL.withKeepLocalBytes(new SizeConverter().convert(text))
+                    : LogSettings.KEEP_ALL.withKeepLocal(new AgeConverter().convert(text));
         }
     }
 

@@ -62,6 +62,7 @@ public final class ExitCode {
                     ERROR_CODE_OVERLOADED,
                     ERROR_CODE_STORAGE_FULL,
                     ERROR_CODE_HEAP_FULL,
+                    ERROR_CODE_ARCHIVE_UNAVAILABLE,
                     ERROR_CODE_NODE_FAILED -> UNAVAILABLE;
             case ERROR_CODE_OUTCOME_UNKNOWN -> OUTCOME_UNKNOWN;
             case ERROR_CODE_CHECKSUM_MISMATCH -> DAMAGED;

@@ -3,6 +3,7 @@ package io.walnut.node.grpc.admin;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.RecordHash;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
@@ -39,7 +40,8 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
                     index,
                     position(request.getFrom()),
                     position(request.getTo()),
-                    request.getMaxBytes() > 0 ? Math.min(MOST_BYTES, request.getMaxBytes()) : MOST_BYTES);
+                    request.getMaxBytes() > 0 ? Math.min(MOST_BYTES, request.getMaxBytes()) : MOST_BYTES,
+                    request.getLocalOnly());
             return HashResponse.newBuilder()
                     .setNext(HashPosition.newBuilder()
                             .setLog(sum.next().log())
@@ -49,6 +51,8 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
                     .setHigh(sum.high())
                     .setLow(sum.low())
                     .build();
+        } catch (ArchiveUnavailableException e) {
+            throw ServiceException.archiveUnavailable("a part of the records", e);
         } catch (IOException e) {
             throw ServiceException.of(Code.CHECKSUM_MISMATCH, String.valueOf(e.getMessage()));
         }

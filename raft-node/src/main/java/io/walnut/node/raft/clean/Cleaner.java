@@ -154,9 +154,12 @@ public final class Cleaner {
         return rewrites > before;
     }
 
-    /** Spares the entries that a member lacks, unless it is so far behind that a purge would not spare them either. */
+    /** Spares the entries that a member lacks, unless it is so far behind that a purge would not spare them either, or space is short. */
     private long limit() {
         long applied = store.applied();
+        if (store.pressure().isCritical()) {
+            return applied;
+        }
         long everywhere = store.division().getCommitInfos().stream()
                 .mapToLong(CommitInfoProto::getCommitIndex)
                 .min()

@@ -26,7 +26,8 @@ public record MemberStore(
         TermHistory terms,
         Path directory,
         long segmentBytes,
-        Supplier<String> history) {
+        Supplier<String> history,
+        SpacePressure pressure) {
     public WalRaftLog log() {
         return (WalRaftLog) division.getRaftLog();
     }

@@ -25,7 +25,11 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         FUTURE_TIME(
                 "the time of the logs is more than a minute ahead of the clocks, so records do not age; start and upgrade all members, and check their clocks"),
         HEAP(
-                "logs, cursors and producers take over 80 % of their share of the heap, and more will be refused; delete unused ones, or raise WALNUT_HEAP");
+                "logs, cursors and producers take over 80 % of their share of the heap, and more will be refused; delete unused ones, or raise WALNUT_HEAP"),
+        ARCHIVE(
+                "the store at tier.location fails, does not answer or is not configured, so records stay on the disks and archived ones cannot be read; see the member's log"),
+        ARCHIVE_DAMAGE(
+                "the store at tier.location lacks a pack or returns wrong bytes; the member's log names the object");
 
         private final String advice;
 

@@ -83,7 +83,12 @@ public final class AlarmRules {
         List<String> faster = members.stream()
                 .filter(other -> other.votes()
                         && other.health() != null
-                        && (other.health().troubles() & ~(Alarm.Kind.SECURITY.bit() | Alarm.Kind.HEAP.bit())) == 0
+                        && (other.health().troubles()
+                                        & ~(Alarm.Kind.SECURITY.bit()
+                                                | Alarm.Kind.HEAP.bit()
+                                                | Alarm.Kind.ARCHIVE.bit()
+                                                | Alarm.Kind.ARCHIVE_DAMAGE.bit()))
+                                == 0
                         && !other.health().slowSyncs()
                         && other.health().syncMicros() * TIMES_SLOWER <= slow.syncMicros())
                 .map(MemberReading::node)

@@ -25,6 +25,7 @@ public final class MemberHealth {
 
     private volatile long heapLimitBytes; // 0 until it has been reported
     private volatile boolean heapNearlyFull;
+    private volatile int archiveAlarms;
 
     public MemberHealth(
             String nodeId,
@@ -81,6 +82,11 @@ public final class MemberHealth {
         heapNearlyFull = nearlyFull;
     }
 
+    /** Sets what this member reports about the store of archived records. */
+    public void reportArchive(boolean unavailable, boolean damaged) {
+        archiveAlarms = (unavailable ? Alarm.Kind.ARCHIVE.bit() : 0) | (damaged ? Alarm.Kind.ARCHIVE_DAMAGE.bit() : 0);
+    }
+
     /** Returns what this member adds to its answers to heartbeats. */
     public FollowerFields followerFields() {
         return new FollowerFields(storageFull().isPresent(), LogIndex.VERSION, heapLimitBytes, report());
@@ -94,6 +100,7 @@ public final class MemberHealth {
     int troubles() {
         return (storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
                 | (access.warnings().isEmpty() ? 0 : Alarm.Kind.SECURITY.bit())
+                | archiveAlarms
                 | (heapNearlyFull ? Alarm.Kind.HEAP.bit() : 0)
                 | (slowDisk().isPresent() ? Alarm.Kind.SLOW_DISK.bit() : 0)
                 | (maintenance.lostRanges() > 0 ? Alarm.Kind.LOST_RECORDS.bit() : 0)

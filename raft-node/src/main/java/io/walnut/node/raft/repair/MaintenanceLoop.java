@@ -3,6 +3,7 @@ package io.walnut.node.raft.repair;
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.clean.Cleaner;
 import io.walnut.node.raft.clean.MemberStore;
+import io.walnut.node.raft.clean.SpacePressure;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.wal.LsnRange;
@@ -103,6 +104,7 @@ final class MaintenanceLoop {
     private long suspicionAt;
     private long repairAt;
     private long cleanAt = CLEAN_EVERY;
+    private long cleanedAt;
     private long measureAt;
     private long remeasureAt = REMEASURE_EVERY;
     private long saveScrubAt;
@@ -357,7 +359,10 @@ final class MaintenanceLoop {
             cleaner.remeasureAll();
         }
         boolean all = requested || cleaningAll;
-        boolean due = all || now() >= cleanAt;
+        boolean due = all
+                || now() >= cleanAt
+                || (now() - cleanedAt >= SpacePressure.INTERVAL.toNanos()
+                        && store.pressure().isHigh());
         boolean more = false;
         long rewrites = cleaner.rewrites();
         try {
@@ -373,6 +378,7 @@ final class MaintenanceLoop {
         } finally {
             cleaningAll = all && more;
             if (due) {
+                cleanedAt = now();
                 cleanAt = more ? now() : now() + CLEAN_EVERY;
             }
             if (cleaner.rewrites() != rewrites) {

@@ -52,6 +52,11 @@ public final class SnapshotTimer {
         /** Returns whether the WAL has at least a segment's worth of bytes that no named log needs. */
         boolean hasMuchToFree();
 
+        /** Returns the shortest time between two snapshots that are taken for that reason. */
+        default Duration freeingInterval(Duration usual) {
+            return usual;
+        }
+
         /** Takes a snapshot, which is durable on return. */
         void takeSnapshot() throws IOException;
 
@@ -94,7 +99,8 @@ public final class SnapshotTimer {
         long cost = member.snapshotCostBytes();
         long factor = Math.max(1, cost / CHEAP_BYTES);
         boolean toFreeSpace = (canFreeSpace && since.compareTo(URGENT_INTERVAL) >= 0 && member.isShortOfSpace())
-                || (since.compareTo(FREE_INTERVAL.multipliedBy(factor)) >= 0 && member.hasMuchToFree());
+                || (since.compareTo(member.freeingInterval(FREE_INTERVAL).multipliedBy(factor)) >= 0
+                        && member.hasMuchToFree());
         boolean due = toFreeSpace
                 || (since.compareTo(URGENT_INTERVAL) >= 0 && member.hasOutdatedSnapshots())
                 || (bytes >= everyBytes && (factor == 1 || bytes >= 4 * cost))

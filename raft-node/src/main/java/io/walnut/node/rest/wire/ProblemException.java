@@ -83,7 +83,7 @@ public final class ProblemException extends Exception {
             case IDEMPOTENCY_CONFLICT -> 422;
             case OVERLOADED -> 429;
             case INTERNAL, CHECKSUM_MISMATCH -> 500;
-            case NOT_LEADER, UNAVAILABLE, NODE_FAILED -> UNAVAILABLE;
+            case NOT_LEADER, UNAVAILABLE, NODE_FAILED, ARCHIVE_UNAVAILABLE -> UNAVAILABLE;
             case OUTCOME_UNKNOWN -> 504;
             case STORAGE_FULL, HEAP_FULL -> 507;
         };

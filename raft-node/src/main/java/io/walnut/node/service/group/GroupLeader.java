@@ -29,6 +29,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final RaftGroupNode group;
     private final LogReplica replica;
     private final String nodeId;
+    private final boolean hasTier;
     private final CommandLog commands;
     private final AppendBatcher<Result.AppendOutcome> batcher;
     private final FreeSpaceGuard freeSpace;
@@ -39,6 +40,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         this.group = group;
         this.replica = replica;
         this.nodeId = config.nodeId();
+        this.hasTier = config.tierStore().isPresent();
         this.commands = new CommandLog(group, metrics);
         this.batcher = new AppendBatcher<>(
                 commands,
@@ -83,6 +85,16 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     @Override
     public void requireStateVersion(int version) throws ServiceException {
         upgrade.require(version);
+    }
+
+    @Override
+    public void checkConfigured(Map<Setting, Long> settings) throws ServiceException {
+        if (!hasTier
+                && (settings.getOrDefault(Setting.KEEP_LOCAL_MS, 0L) != 0
+                        || settings.getOrDefault(Setting.KEEP_LOCAL_BYTES, 0L) != 0)) {
+            throw ServiceException.refused("keep-local needs a store for the older records, but node " + nodeId
+                    + " has none; set tier.location on every member");
+        }
     }
 
     /** Begins the switch to the highest version of the state, up to this one, that all members support. */

@@ -5,6 +5,7 @@ import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.LogReplica;
 import io.walnut.node.service.ServiceException;
@@ -19,6 +20,7 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
@@ -91,7 +93,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
 
     @Override
     public Optional<Long> skipToRecordTime(long logId, long fromOffset, long toOffset, long timeMs) {
-        return pages.index().skipToRecordTime(logId, fromOffset, toOffset, timeMs);
+        return pages.skipToRecordTime(logId, fromOffset, toOffset, timeMs);
     }
 
     @Override
@@ -117,6 +119,9 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     private ServiceException unreadable(LogInfo log, long offset, PageReader.UnreadableException failure) {
         if (current(log).filter(now -> now.startOffset() <= offset).isEmpty()) {
             return gone(log, offset);
+        }
+        if (failure.getCause() instanceof ArchiveUnavailableException cause) {
+            return ServiceException.archiveUnavailable("offset " + offset + " of log '" + log.name() + "'", cause);
         }
         String message = "this node cannot read offset " + offset + " from its disk: " + failure.getMessage();
         return failure.getCause() instanceof WalCorruptException || failure.getCause() instanceof AcceptedLossException
@@ -192,6 +197,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public Map<String, CursorState> cursors(String name) {
         return view.cursors(name);
+    }
+
+    @Override
+    public Extents archived(long logId) {
+        return pages.index().archive().extents(logId);
     }
 
     @Override

@@ -5,7 +5,11 @@ import static org.apache.kafka.common.config.TopicConfig.CLEANUP_POLICY_CONFIG;
 import static org.apache.kafka.common.config.TopicConfig.CLEANUP_POLICY_DELETE;
 import static org.apache.kafka.common.config.TopicConfig.COMPRESSION_TYPE_CONFIG;
 import static org.apache.kafka.common.config.TopicConfig.DELETE_RETENTION_MS_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.LOCAL_LOG_RETENTION_BYTES_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.LOCAL_LOG_RETENTION_MS_CONFIG;
 import static org.apache.kafka.common.config.TopicConfig.MIN_COMPACTION_LAG_MS_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.REMOTE_LOG_COPY_DISABLE_CONFIG;
+import static org.apache.kafka.common.config.TopicConfig.REMOTE_LOG_STORAGE_ENABLE_CONFIG;
 import static org.apache.kafka.common.config.TopicConfig.RETENTION_BYTES_CONFIG;
 import static org.apache.kafka.common.config.TopicConfig.RETENTION_MS_CONFIG;
 
@@ -14,12 +18,12 @@ import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.apache.kafka.common.config.ConfigException;
-import org.apache.kafka.common.config.TopicConfig;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
@@ -34,23 +38,37 @@ final class TopicConfigs {
     private static final long ZSTD = 2;
 
     private static final Map<Setting, String> NAMES = Map.of(
-            Setting.COMPACT_BY_KEY, CLEANUP_POLICY_CONFIG,
-            Setting.MAX_AGE_MS, RETENTION_MS_CONFIG,
-            Setting.MAX_BYTES, RETENTION_BYTES_CONFIG,
-            Setting.KEEP_DELETES_MS, DELETE_RETENTION_MS_CONFIG,
-            Setting.MIN_COMPACTION_LAG_MS, MIN_COMPACTION_LAG_MS_CONFIG,
-            Setting.COMPRESSION, COMPRESSION_TYPE_CONFIG);
+            Setting.COMPACT_BY_KEY,
+            CLEANUP_POLICY_CONFIG,
+            Setting.MAX_AGE_MS,
+            RETENTION_MS_CONFIG,
+            Setting.MAX_BYTES,
+            RETENTION_BYTES_CONFIG,
+            Setting.KEEP_DELETES_MS,
+            DELETE_RETENTION_MS_CONFIG,
+            Setting.MIN_COMPACTION_LAG_MS,
+            MIN_COMPACTION_LAG_MS_CONFIG,
+            Setting.KEEP_LOCAL_MS,
+            LOCAL_LOG_RETENTION_MS_CONFIG,
+            Setting.KEEP_LOCAL_BYTES,
+            LOCAL_LOG_RETENTION_BYTES_CONFIG,
+            Setting.COMPRESSION,
+            COMPRESSION_TYPE_CONFIG);
 
     private TopicConfigs() {}
 
     /** Checks that the settings of a topic fit together, and returns the attributes for its first log. */
     static String toAttributes(Map<String, String> configs) {
-        if (Boolean.parseBoolean(configs.get(TopicConfig.REMOTE_LOG_STORAGE_ENABLE_CONFIG))) {
+        if (archives(configs) && cleanupPolicy(configs).contains(CLEANUP_POLICY_COMPACT)) {
             throw new InvalidConfigurationException(
-                    "Kafka's remote storage is not supported; remove remote.storage.enable");
+                    "a compacted topic cannot be archived; remove remote.storage.enable, or change cleanup.policy");
         }
+        Map<String, String> checked = new HashMap<>(configs);
+        checked.remove(
+                REMOTE_LOG_STORAGE_ENABLE_CONFIG); // Kafka's check would ask for a broker with its own remote storage
+
         try {
-            LogConfig.validate(configs);
+            LogConfig.validate(checked);
         } catch (ConfigException e) {
             throw new InvalidConfigurationException(e.getMessage(), e);
         }
@@ -81,6 +99,10 @@ final class TopicConfigs {
                 limit(configs, DELETE_RETENTION_MS_CONFIG),
                 Setting.MIN_COMPACTION_LAG_MS,
                 Long.parseLong(configs.getOrDefault(MIN_COMPACTION_LAG_MS_CONFIG, "0")),
+                Setting.KEEP_LOCAL_MS,
+                archives(configs) ? limit(configs, LOCAL_LOG_RETENTION_MS_CONFIG) : 0,
+                Setting.KEEP_LOCAL_BYTES,
+                archives(configs) ? limit(configs, LOCAL_LOG_RETENTION_BYTES_CONFIG) : 0,
                 Setting.COMPRESSION,
                 codec);
     }
@@ -110,6 +132,12 @@ final class TopicConfigs {
                 || (limited && !policy.contains(CLEANUP_POLICY_DELETE))) {
             configs.put(CLEANUP_POLICY_CONFIG, !compacts ? "delete" : limited ? "compact,delete" : "compact");
         }
+        if (!archives(configs)
+                && (actual.getOrDefault(Setting.KEEP_LOCAL_MS, 0L) > 0
+                        || actual.getOrDefault(Setting.KEEP_LOCAL_BYTES, 0L) > 0)) {
+            configs.put(REMOTE_LOG_STORAGE_ENABLE_CONFIG, "true");
+            configs.remove(REMOTE_LOG_COPY_DISABLE_CONFIG);
+        }
         toLogSettings(configs).forEach((setting, expected) -> {
             long value = actual.getOrDefault(setting, 0L);
             if (value == expected) {
@@ -125,6 +153,11 @@ final class TopicConfigs {
             }
         });
         return configs;
+    }
+
+    private static boolean archives(Map<String, String> configs) {
+        return Boolean.parseBoolean(configs.get(REMOTE_LOG_STORAGE_ENABLE_CONFIG))
+                && !Boolean.parseBoolean(configs.get(REMOTE_LOG_COPY_DISABLE_CONFIG));
     }
 
     private static List<String> cleanupPolicy(Map<String, String> configs) {

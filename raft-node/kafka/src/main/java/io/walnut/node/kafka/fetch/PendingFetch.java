@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.fetch;
 
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.kafka.records.KafkaBatchWriter;
 import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
@@ -45,6 +46,9 @@ final class PendingFetch {
     /** A quota or a slow disk delays each partition, and the client would give up before the last of many had been read. */
     private static final Duration MAX_READ_TIME = Duration.ofSeconds(1);
 
+    /** The longest time for which a partition that waits for the archive delays new records of the others. */
+    private static final Duration ARCHIVE_PATIENCE = Duration.ofMillis(10);
+
     private static final short FIRST_VERSION_WITH_STORAGE_ERROR = 6;
 
     private final KafkaRequest<FetchRequest> request;
@@ -60,6 +64,12 @@ final class PendingFetch {
 
     /** Set when a quota, the node's memory or the size of the response allows no further read. */
     private boolean throttled;
+
+    /** Whether the last pass has left out a partition whose records are on their way from the archive. */
+    private boolean waitsForArchive;
+
+    /** Zero in the first pass, which starts the downloads of all partitions. A later pass waits for one of them. */
+    private Duration patience = Duration.ZERO;
 
     private static final class Part {
         final String topic;
@@ -112,8 +122,9 @@ final class PendingFetch {
                     parts.stream().map(part -> Objects.requireNonNull(part.log)).toList())) {
                 collect();
                 while (needsMore(deadlineNanos)) {
-                    if (watch.awaitChange(
-                            Duration.ofNanos(Math.min(CHECK_INTERVAL.toNanos(), deadlineNanos - System.nanoTime())))) {
+                    if (waitsForArchive
+                            || watch.awaitChange(Duration.ofNanos(
+                                    Math.min(CHECK_INTERVAL.toNanos(), deadlineNanos - System.nanoTime())))) {
                         collect();
                     }
                 }
@@ -159,6 +170,8 @@ final class PendingFetch {
 
     private void collect() throws ServiceException {
         long startNanos = System.nanoTime();
+        patience = waitsForArchive ? ARCHIVE_PATIENCE : Duration.ZERO;
+        waitsForArchive = false;
         for (Part part : parts) {
             throttled |= bytes > 0 && System.nanoTime() - startNanos > MAX_READ_TIME.toNanos();
             try {
@@ -213,8 +226,14 @@ final class PendingFetch {
                 ? part.response.lastStableOffset()
                 : log.endOffset();
         while (part.nextOffset < toOffset) {
+            long before = part.nextOffset;
             if (throttled || !addPage(part, log, toOffset)) {
                 finished = true;
+                return;
+            }
+            if (part.nextOffset == before) {
+                waitsForArchive = true;
+                patience = Duration.ZERO;
                 return;
             }
         }
@@ -237,9 +256,12 @@ final class PendingFetch {
         }
         List<Runnable> borrowed = new ArrayList<>();
         try {
-            long next = out.add(
-                    reads.fetchAsStored(request.call(), log, part.nextOffset, toOffset, pageBytes, borrowed::add),
-                    room);
+            RecordPage page = reads.fetchAsStored(
+                    request.call(), log, part.nextOffset, toOffset, pageBytes, patience, borrowed::add);
+            if (page.nextOffset() == part.nextOffset) {
+                return true;
+            }
+            long next = out.add(page, room);
             int added = out.size() - before;
             if (added > room && bytes > 0) {
                 throttled = added > maxBytes - bytes; // or each further partition would be read in vain

@@ -126,7 +126,7 @@ class TopicAdminTest {
                 Map.of("no.such", "1"),
                 Map.of("retention.ms", "x".repeat(32_760)),
                 Map.of("cleanup.policy", "shred"),
-                Map.of("remote.storage.enable", "true"),
+                Map.of("remote.storage.enable", "true", "cleanup.policy", "compact"),
                 Map.of("min.compaction.lag.ms", "9", "max.compaction.lag.ms", "8"))) {
             assertFails(create("bad", 1, configs), InvalidConfigurationException.class);
         }

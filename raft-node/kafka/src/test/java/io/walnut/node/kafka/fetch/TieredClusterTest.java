@@ -1,0 +1,203 @@
+package io.walnut.node.kafka.fetch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.node.kafka.KafkaCluster;
+import io.walnut.node.raft.LoopbackCluster;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.OffsetAndTimestamp;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tiered storage in a cluster of three nodes, through gRPC and Kafka's clients. */
+@Tag("full")
+class TieredClusterTest {
+    private static Path store;
+    private static KafkaCluster cluster;
+    private static Walnut walnut;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        store = Files.createDirectory(directory.resolve("store"));
+        cluster = new KafkaCluster(
+                directory,
+                3,
+                Map.of(
+                        "tier.location",
+                        store.toString(),
+                        "tier.interval",
+                        "20ms",
+                        "tier.max-delay",
+                        "50ms",
+                        "tier.block-size",
+                        "1KiB",
+                        "tier.cache-size",
+                        "8KiB"));
+        walnut = cluster.walnut();
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+    }
+
+    @Test
+    void kafkaClientsReadAndSearchArchivedTransactions() throws Exception {
+        var partition = new TopicPartition("orders", 0);
+        List<String> committed = new ArrayList<>();
+        try (Admin admin = cluster.admin(Map.of());
+                var producer = cluster.producer(Map.of("transactional.id", "t", "compression.type", "gzip"));
+                var consumer = cluster.consumer(Map.of("isolation.level", "read_committed"))) {
+            admin.createTopics(List.of(new NewTopic("orders", 1, (short) 3)
+                            .configs(Map.of("remote.storage.enable", "true", "local.retention.bytes", "0"))))
+                    .all()
+                    .get();
+            producer.initTransactions();
+            for (int n = 0; n < 30; n++) {
+                producer.beginTransaction();
+                String value = (n + ",").repeat(200);
+                producer.send(new ProducerRecord<>("orders", 0, n == 19 ? 9_000L : 1_000L + n, "k", value))
+                        .get();
+                if (n % 3 == 0) {
+                    producer.abortTransaction();
+                } else {
+                    producer.commitTransaction();
+                    committed.add(value);
+                }
+            }
+            awaitArchived("orders/0");
+            consumer.assign(List.of(partition));
+            assertThat(KafkaCluster.poll(consumer, committed.size()))
+                    .extracting(ConsumerRecord::value)
+                    .isEqualTo(committed);
+            assertThat(consumer.offsetsForTimes(Map.of(partition, 1_009L)).values())
+                    .extracting(OffsetAndTimestamp::timestamp)
+                    .containsExactly(1_010L);
+            assertThat(admin.listOffsets(Map.of(partition, OffsetSpec.maxTimestamp()))
+                            .partitionResult(partition)
+                            .get()
+                            .timestamp())
+                    .isEqualTo(9_000);
+        }
+        assertThat(read(walnut, "orders/0", 0)).isEqualTo(committed);
+        walnut.commitCursor("orders/0", "billing", 0);
+        assertThat(walnut.details("orders/0").cursorInfos().getFirst().lag()).isEqualTo(committed.size());
+    }
+
+    @Test
+    void outageOfTheStoreFailsOnlyColdReadsAndRaisesAnAlarm() throws Exception {
+        walnut.createLog("events", LogSettings.KEEP_ALL.withKeepLocalBytes(1));
+        append("events", "old");
+        awaitArchived("events");
+        Path away = Files.move(store, store.resolveSibling("away"));
+        try (Walnut hasty = client(cluster)) {
+            append("events", "new");
+            assertThat(read(walnut, "events", 1)).containsExactly("new");
+            LoopbackCluster.await(
+                    "a cold read fails", () -> failure(hasty, "events") instanceof WalnutException.ArchiveUnavailable);
+            LoopbackCluster.await(
+                    "both alarms are raised",
+                    () -> alarms(cluster, "archive") > 0 && alarms(cluster, "archive_damage") == 3);
+            assertThat(walnut.details("events").archivedEndOffset()).isEqualTo(1);
+        } finally {
+            Files.move(away, store);
+        }
+        int leader = cluster.leader();
+        cluster.stop(leader);
+        awaitArchived("events");
+        cluster.start(leader);
+        cluster.awaitReady();
+        assertThat(read(walnut, "events", 0)).containsExactly("old", "new");
+        assertThat(walnut.offsetAt(
+                        "events", walnut.details("events").log().lastAppend().orElseThrow()))
+                .isEqualTo(1);
+        LoopbackCluster.await(
+                "the alarms have ended", () -> alarms(cluster, "archive") + alarms(cluster, "archive_damage") == 0);
+    }
+
+    @Test
+    void nodeWithoutALocationSaysSo(@TempDir Path directory) throws Exception {
+        Map<String, String> settings = new HashMap<>(Map.of(
+                "tier.location",
+                store.toString(),
+                "tier.interval",
+                "20ms",
+                "tier.max-delay",
+                "20ms",
+                "raft.election-timeout",
+                "300ms"));
+        try (var single = new KafkaCluster(directory, 1, settings);
+                Walnut hasty = client(single)) {
+            single.walnut().createLog("a", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
+            single.walnut().append("a", Record.of(new byte[1]));
+            LoopbackCluster.await(
+                    "the record is archived", () -> single.walnut().details("a").archivedEndOffset() == 1);
+            single.stop(1);
+            settings.remove("tier.location");
+            single.start(1);
+            assertThatThrownBy(() -> single.walnut().createLog("b", LogSettings.KEEP_ALL.withKeepLocalBytes(1)))
+                    .isInstanceOf(WalnutException.Refused.class)
+                    .hasMessageContaining("set tier.location");
+            LoopbackCluster.await(
+                    "a cold read fails", () -> failure(hasty, "a").toString().contains("tier.location is not set"));
+            LoopbackCluster.await("the alarm is raised", () -> alarms(single, "archive") == 1);
+        }
+    }
+
+    /** On a busy machine, its deadline may pass for another reason, so the callers repeat their reads. */
+    private static Walnut client(KafkaCluster of) {
+        return Walnut.builder()
+                .endpoints("127.0.0.1:" + of.port(1, "client"))
+                .deadline(Duration.ofSeconds(1))
+                .build();
+    }
+
+    private static WalnutException failure(Walnut client, String log) {
+        return assertThrows(WalnutException.class, () -> read(client, log, 0));
+    }
+
+    private static double alarms(KafkaCluster of, String kind) {
+        return of.metric(1, "walnut_alarms_" + kind);
+    }
+
+    private static void append(String log, String value) {
+        walnut.append(log, Record.of(value.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    private static void awaitArchived(String log) {
+        long end = walnut.details(log).log().endOffset();
+        LoopbackCluster.await(
+                "all of " + log + " is archived", () -> walnut.details(log).archivedEndOffset() == end);
+    }
+
+    private static List<String> read(Walnut client, String log, long from) {
+        List<String> values = new ArrayList<>();
+        try (LogReader reader = client.read(log, from)) {
+            reader.forEach(record -> values.add(new String(record.value(), StandardCharsets.UTF_8)));
+        }
+        return values;
+    }
+}

@@ -1,0 +1,36 @@
+package io.walnut.node.config;
+
+import java.time.Duration;
+import java.util.Map;
+
+/**
+ * The sizes and intervals of tiered storage. {@link Settings} describes each.
+ *
+ * @param scrubRate bytes per second; 0 for no scrub
+ */
+public record TierConfig(
+        Duration interval,
+        int packBytes,
+        int blockBytes,
+        Duration maxDelay,
+        Duration deleteDelay,
+        Duration readTimeout,
+        long cacheBytes,
+        long scrubRate,
+        Duration scrubInterval,
+        boolean copyInherited) {
+    static TierConfig of(Map<String, Found> values) throws ConfigException {
+        long heapBytes = Runtime.getRuntime().maxMemory();
+        return new TierConfig(
+                NodeConfig.get(values, Settings.TIER_INTERVAL),
+                (int) Math.min(NodeConfig.get(values, Settings.TIER_PACK_SIZE), heapBytes / 32),
+                NodeConfig.get(values, Settings.TIER_BLOCK_SIZE).intValue(),
+                NodeConfig.get(values, Settings.TIER_MAX_DELAY),
+                NodeConfig.get(values, Settings.TIER_DELETE_DELAY),
+                NodeConfig.get(values, Settings.TIER_READ_TIMEOUT),
+                Math.min(NodeConfig.get(values, Settings.TIER_CACHE_SIZE), heapBytes / 12),
+                NodeConfig.get(values, Settings.TIER_SCRUB_RATE),
+                NodeConfig.get(values, Settings.TIER_SCRUB_INTERVAL),
+                NodeConfig.get(values, Settings.TIER_COPY_INHERITED));
+    }
+}

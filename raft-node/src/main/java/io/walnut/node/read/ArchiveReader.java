@@ -1,0 +1,198 @@
+package io.walnut.node.read;
+
+import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.pack.ArchiveBlock;
+import io.walnut.node.pack.ArchivedBatch;
+import io.walnut.node.pack.ExtentTable;
+import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Extents;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and searches archived batches, a verified block at a time. Thread-safe. */
+public final class ArchiveReader implements AutoCloseable {
+    /** The reader of a node without a store. Each read fails, and says so. */
+    public static final ArchiveReader NONE = new ArchiveReader();
+
+    /** The number of blocks and tables that are requested ahead of a reader. */
+    private static final int READ_AHEAD = 8;
+
+    private final @Nullable RangeCache cache;
+
+    private ArchiveReader() {
+        this.cache = null;
+    }
+
+    /** Creates a reader for a tool. */
+    public ArchiveReader(ObjectStore store) {
+        this(store, 32 << 20, Duration.ofMinutes(5));
+    }
+
+    /** The caller still owns the store. The timeout is for each request. */
+    public ArchiveReader(ObjectStore store, long cacheBytes, Duration timeout) {
+        this.cache = new RangeCache(store, cacheBytes, timeout);
+    }
+
+    /**
+     * Returns up to {@code limit} batches of one block from an archived offset on, or none if the patience has run out.
+     *
+     * @param aheadOffset the blocks below this offset will probably be read next
+     * @param patience see {@link PageReader.Query}
+     */
+    List<ArchivedBatch> read(
+            ArchiveIndex index, Extents extents, long offset, long aheadOffset, int limit, @Nullable Duration patience)
+            throws ArchiveUnavailableException {
+        Extent extent = extents.from(offset).getFirst();
+        ExtentTable table = table(index, extent, patience);
+        if (table == null) {
+            return List.of();
+        }
+        readAhead(index, extents, offset, aheadOffset);
+        ArchiveBlock block = block(index, extent, table.from(offset).getFirst(), patience);
+        return block == null ? List.of() : block.from(offset, limit);
+    }
+
+    private void readAhead(ArchiveIndex index, Extents extents, long offset, long aheadOffset)
+            throws ArchiveUnavailableException {
+        int left = 1 + READ_AHEAD;
+        for (Iterator<Extent> next = extents.overlapping(offset, aheadOffset).iterator();
+                left > 0 && next.hasNext(); ) {
+            Extent extent = next.next();
+            if (cache().prefetch(
+                                    range(index, extent, extent.position(), extent.tableBytes()),
+                                    bytes -> ExtentTable.decode(extent, bytes))
+                    instanceof ExtentTable table) {
+                for (ExtentTable.Row row : table.from(offset)) {
+                    if (row.batches().fromOffset() >= aheadOffset || left-- == 0) {
+                        return;
+                    }
+                    Object _ = cache().prefetch(
+                                    range(index, extent, row.position(), row.length()),
+                                    bytes -> ArchiveBlock.decode(extent, row, bytes));
+                }
+            } else {
+                left--;
+            }
+        }
+    }
+
+    /** Returns the base offset of the first batch of an extent that was appended at or after a stored time, or else the extent's end. */
+    public long offsetAt(ArchiveIndex index, Extent extent, long storedMs) throws ArchiveUnavailableException {
+        for (ExtentTable.Row row : rows(index, extent)) {
+            if (row.batches().lastMs() >= storedMs) {
+                return locations(index, extent, row).stream()
+                        .filter(batch -> batch.timestampMs() >= storedMs)
+                        .findFirst()
+                        .orElseThrow()
+                        .baseOffset();
+            }
+        }
+        return extent.toOffset();
+    }
+
+    /** Returns the first batch of an extent that follows at least this many bytes of batches, or else its last batch. */
+    public BatchLocation batchAfter(ArchiveIndex index, Extent extent, long bytes) throws ArchiveUnavailableException {
+        long left = bytes;
+        for (ExtentTable.Row row : rows(index, extent)) {
+            if (left >= row.batches().bytes() && row.batches().toOffset() < extent.toOffset()) {
+                left -= row.batches().bytes();
+                continue;
+            }
+            for (BatchLocation batch : locations(index, extent, row)) {
+                if (left <= 0 || batch.endOffset() == extent.toOffset()) {
+                    return batch;
+                }
+                left -= batch.bytes();
+            }
+        }
+        throw new IllegalStateException(extent + " does not end with a batch");
+    }
+
+    /** Skips the blocks of an extent whose records all have a time below {@code timeMs}, from an offset on. */
+    long skipToRecordTime(ArchiveIndex index, Extent extent, long offset, long timeMs)
+            throws ArchiveUnavailableException {
+        return rows(index, extent).stream()
+                .map(ExtentTable.Row::batches)
+                .filter(block -> block.toOffset() > offset && index.highestRecordTime(block) >= timeMs)
+                .findFirst()
+                .map(block -> Math.max(offset, block.fromOffset()))
+                .orElse(extent.toOffset());
+    }
+
+    private List<ExtentTable.Row> rows(ArchiveIndex index, Extent extent) throws ArchiveUnavailableException {
+        return Objects.requireNonNull(table(index, extent, null)).rows();
+    }
+
+    private List<BatchLocation> locations(ArchiveIndex index, Extent extent, ExtentTable.Row row)
+            throws ArchiveUnavailableException {
+        return Objects.requireNonNull(block(index, extent, row, null)).from(0, ArchiveBlock.MAX_BATCHES).stream()
+                .map(ArchivedBatch::location)
+                .toList();
+    }
+
+    private @Nullable ExtentTable table(ArchiveIndex index, Extent extent, @Nullable Duration patience)
+            throws ArchiveUnavailableException {
+        return (ExtentTable) cache().get(
+                        range(index, extent, extent.position(), extent.tableBytes()),
+                        bytes -> ExtentTable.decode(extent, bytes),
+                        patience);
+    }
+
+    private @Nullable ArchiveBlock block(
+            ArchiveIndex index, Extent extent, ExtentTable.Row row, @Nullable Duration patience)
+            throws ArchiveUnavailableException {
+        return (ArchiveBlock) cache().get(
+                        range(index, extent, row.position(), row.length()),
+                        bytes -> ArchiveBlock.decode(extent, row, bytes),
+                        patience);
+    }
+
+    private static RangeCache.Range range(ArchiveIndex index, Extent extent, int position, int length)
+            throws ArchiveUnavailableException {
+        return new RangeCache.Range(
+                index.pack(extent.pack())
+                        .orElseThrow(() -> new ArchiveUnavailableException(
+                                "the records were moved or removed during the read", null))
+                        .pack(),
+                position,
+                length);
+    }
+
+    private RangeCache cache() throws ArchiveUnavailableException {
+        if (cache == null) {
+            throw new ArchiveUnavailableException(
+                    "tier.location is not set on this node; give it the same value on every member", null);
+        }
+        return cache;
+    }
+
+    /** Returns the last failure of a read for as long as it persists. Repeats that request once in each pause, without waiting for it. */
+    public Optional<IOException> recheck(ArchiveIndex index, Duration pause) {
+        return cache == null
+                ? Optional.empty()
+                : cache.recheck(
+                        pack -> index.pack(pack.id())
+                                .filter(usage -> !usage.isUnused())
+                                .isPresent(),
+                        pause);
+    }
+
+    /** Returns the number of bytes that this reader has downloaded. */
+    public long fetchedBytes() {
+        return cache == null ? 0 : cache.fetchedBytes.sum();
+    }
+
+    @Override
+    public void close() {
+        if (cache != null) {
+            cache.close();
+        }
+    }
+}

@@ -1,0 +1,73 @@
+package io.walnut.node.tier;
+
+import io.walnut.node.config.TierConfig;
+import io.walnut.node.read.ArchiveReader;
+import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.archive.Extent;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+
+/**
+ * Applies the limits on age and bytes within the first extent of a log. That takes the download of a block, so it handles one log per
+ * step. Ordinary retention removes whole extents, and does not depend on the store. For one thread.
+ */
+final class ArchiveRetention {
+    private static final int SEARCH_INTERVALS = 30;
+
+    private final TierMember member;
+    private final ArchiveReader reader;
+    private final TierConfig config;
+    private final Queue<ArchiveIndex.ExpiringExtent> due = new ArrayDeque<>();
+    private long searchedMs;
+
+    ArchiveRetention(TierMember member, ArchiveReader reader, TierConfig config) {
+        this.member = member;
+        this.reader = reader;
+        this.config = config;
+    }
+
+    /** Always returns false, because the next log should wait for the next interval. */
+    boolean step(TierMember.Round round) throws IOException {
+        ArchiveIndex index = member.index().archive();
+        if (due.isEmpty() && round.isAfter(searchedMs, config.interval().multipliedBy(SEARCH_INTERVALS))) {
+            searchedMs = round.nowMs();
+            due.addAll(index.expiringExtents(searchedMs));
+        }
+        ArchiveIndex.ExpiringExtent next = due.poll();
+        if (next != null && index.extents(next.extent().logId()).list().contains(next.extent())) {
+            long logId = next.extent().logId();
+            long before = Math.max(
+                    next.cutoffMs() > next.extent().batches().firstMs()
+                            ? reader.offsetAt(index, next.extent(), next.cutoffMs())
+                            : 0,
+                    offsetWithinBytes(index, next));
+            if (removesRecords(logId, before)) {
+                member.commit(new Command.Retain(
+                        searchedMs, List.of(new Command.Retain.Due(logId, before, next.cutoffMs(), next.maxBytes()))));
+            }
+        }
+        return false;
+    }
+
+    private long offsetWithinBytes(ArchiveIndex index, ArchiveIndex.ExpiringExtent expiring) throws IOException {
+        if (expiring.excessBytes() <= 0) {
+            return 0;
+        }
+        Extent extent = expiring.extent();
+        BatchLocation batch = reader.batchAfter(index, extent, expiring.excessBytes());
+        boolean exceeds = expiring.excessBytes() > extent.batches().bytes() - batch.bytes();
+        return exceeds && !expiring.hasNewestBatch() ? batch.endOffset() : batch.baseOffset();
+    }
+
+    private boolean removesRecords(long logId, long beforeOffset) {
+        return member.index()
+                .span(logId, 0, 0)
+                .filter(log -> log.compaction().removed().skipBack(beforeOffset)
+                        > log.log().startOffset())
+                .isPresent();
+    }
+}

@@ -1,0 +1,57 @@
+package io.walnut.node.tier;
+
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.transport.FollowerFields;
+import io.walnut.node.service.group.GroupLeader;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.Result;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+
+/** Connects tiered storage to this node's member of the Raft group. */
+record GroupTierMember(RaftGroupNode group, GroupLeader leader, long segmentBytes) implements TierMember {
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    /** Appends are refused when less than one segment is free. */
+    private static final int LOW_SEGMENTS = 4;
+
+    /** Returns empty unless this member leads a cluster that can have archived records. */
+    Optional<Round> round() {
+        if (!group.isReadyLeader() || index().version() < LogIndex.FILES_VERSION) {
+            return Optional.empty();
+        }
+        String history = group.membership().history();
+        return group.writes()
+                .clock()
+                .now()
+                .filter(_ -> !history.isEmpty())
+                .map(now -> new Round(history, group.status().term(), now.earliestMs()));
+    }
+
+    @Override
+    public LogIndex index() {
+        return group.logs().pages().index();
+    }
+
+    @Override
+    public ByteBuffer readCommand(long lsn) throws IOException {
+        return group.logs().readCommand(lsn);
+    }
+
+    @Override
+    public void commit(Command command) {
+        Result _ = leader.submit(command)
+                .orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .join();
+    }
+
+    @Override
+    public boolean isShortOfSpace() {
+        return group.health().freeDiskBytes() < LOW_SEGMENTS * segmentBytes
+                || group.followers().values().stream().anyMatch(FollowerFields::storageFull);
+    }
+}

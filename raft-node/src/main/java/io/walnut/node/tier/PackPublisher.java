@@ -1,0 +1,47 @@
+package io.walnut.node.tier;
+
+import io.walnut.node.pack.ExtentWriter;
+import io.walnut.node.pack.PackWriter;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.PackId;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.util.List;
+
+/** Names, uploads, verifies and commits packs. For one thread, because committing a pack bars all earlier names. */
+final class PackPublisher {
+    private static final int MAX_EXTENTS = 4096;
+
+    private final TierMember member;
+    private final PackStore store;
+    private final int maxExtents;
+
+    /** Begins at random, so that names differ even if a term recurs after all disks were set back to a snapshot of their volumes. */
+    private long lastNumber = new SecureRandom().nextLong(1L << 62);
+
+    /** @param entryBytes largest command */
+    PackPublisher(TierMember member, PackStore store, int entryBytes) {
+        this.member = member;
+        this.store = store;
+        this.maxExtents = Math.min(MAX_EXTENTS, entryBytes / Extent.BYTES);
+    }
+
+    int maxExtents() {
+        return maxExtents;
+    }
+
+    /** Returns an id that is above those of all earlier packs, and is never returned again. */
+    PackId nextId(TierMember.Round round) {
+        return new PackId(round.term(), ++lastNumber);
+    }
+
+    /** After a failure, the object stays in the store, because the command may still be committed. {@link PackSweeper} decides. */
+    void publish(TierMember.Round round, List<ExtentWriter> extents) throws IOException {
+        if (!extents.isEmpty()) {
+            PackWriter.Encoded encoded = PackWriter.encode(nextId(round), round.history(), extents);
+            store.put(encoded.command().pack(), encoded.bytes());
+            store.verify(encoded.command().pack());
+            member.commit(encoded.command());
+        }
+    }
+}

@@ -1,0 +1,157 @@
+package io.walnut.node.tier;
+
+import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.pack.ArchiveBlock;
+import io.walnut.node.pack.DamagedPackException;
+import io.walnut.node.pack.ExtentTable;
+import io.walnut.node.read.ArchiveUnavailableException;
+import io.walnut.units.TimeSpan;
+import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import java.util.zip.CRC32C;
+
+/** The requests that background work sends to the store. They bypass the readers' cache. Thread-safe. */
+final class PackStore implements AutoCloseable {
+    private static final int VERIFY_BYTES = 4 << 20;
+    private static final int PARALLEL_READS = 8;
+
+    final LongAdder uploadedBytes = new LongAdder();
+
+    private final ObjectStore store;
+    private final TierProblems problems;
+    private final Map<Thread, Long> waitingSinceNanos = new ConcurrentHashMap<>();
+    private final ExecutorService reads = Executors.newFixedThreadPool(
+            PARALLEL_READS, Thread.ofPlatform().daemon().name("tier-copy-", 1).factory());
+
+    PackStore(ObjectStore store, TierProblems problems) {
+        this.store = store;
+        this.problems = problems;
+    }
+
+    void put(Pack pack, ByteBuffer content) throws IOException {
+        try (Closeable _ = request()) {
+            store.requireExists(); // or a volume that is not mounted would leave the only copy on this machine
+            store.put(pack.name(), content);
+            uploadedBytes.add(pack.bytes());
+        }
+    }
+
+    /** Reads a whole pack, and throws unless it has the expected checksum. */
+    void verify(Pack pack) throws IOException {
+        CRC32C crc = new CRC32C();
+        for (int at = 0; at < pack.bytes(); at += VERIFY_BYTES) {
+            crc.update(get(pack, at, Math.min(VERIFY_BYTES, pack.bytes() - at)));
+        }
+        if ((int) crc.getValue() != pack.crc32c()) {
+            throw new DamagedPackException(
+                    "%s has the checksum %08x, expected %08x".formatted(pack.name(), crc.getValue(), pack.crc32c()));
+        }
+    }
+
+    /** Throws unless the last byte of a pack can be read. */
+    void probe(Pack pack) throws IOException {
+        ByteBuffer _ = get(pack, pack.bytes() - 1, 1);
+    }
+
+    /** Returns the verified blocks of extents. Leaves out the damaged ones, and reports their packs. */
+    Map<Extent, List<ArchiveBlock>> read(ArchiveIndex index, List<Extent> extents) throws IOException {
+        Map<Extent, List<ArchiveBlock>> found = new ConcurrentHashMap<>();
+        List<Future<?>> requests = new ArrayList<>();
+        try {
+            for (Extent extent : extents) {
+                index.pack(extent.pack())
+                        .ifPresent(usage -> requests.add(reads.submit(
+                                () -> read(usage.pack(), extent).ifPresent(blocks -> found.put(extent, blocks)))));
+            }
+            for (Future<?> request : requests) {
+                request.get();
+            }
+            return found;
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof UncheckedIOException failure
+                    ? Objects.requireNonNull(failure.getCause())
+                    : new IOException(e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("this node is stopping", e);
+        } finally {
+            requests.forEach(request -> request.cancel(false));
+        }
+    }
+
+    private Optional<List<ArchiveBlock>> read(Pack pack, Extent extent) {
+        try {
+            return Optional.of(ExtentTable.blocks(extent, get(pack, extent.position(), extent.length())));
+        } catch (IOException e) {
+            if (!ArchiveUnavailableException.isDamage(e)) {
+                throw new UncheckedIOException(e);
+            }
+            problems.damaged(pack, e);
+            return Optional.empty();
+        }
+    }
+
+    private ByteBuffer get(Pack pack, int position, int length) throws IOException {
+        try (Closeable _ = request()) {
+            byte[] bytes = store.get(pack.name(), position, length);
+            if (bytes.length != length) {
+                throw new DamagedPackException("found " + bytes.length + " bytes at byte " + position + " of "
+                        + pack.name() + ", expected " + length);
+            }
+            return ByteBuffer.wrap(bytes);
+        }
+    }
+
+    /** Passes on the file names of the objects that a cluster owns. */
+    void list(String history, Consumer<String> fileNames) throws IOException {
+        String prefix = Pack.prefix(history);
+        try (Closeable _ = request()) {
+            store.list(prefix.substring(0, prefix.length() - 1), name -> {
+                waitingSinceNanos.replace(Thread.currentThread(), System.nanoTime());
+                fileNames.accept(name);
+            });
+        }
+    }
+
+    void delete(String history, String fileName) throws IOException {
+        try (Closeable _ = request()) {
+            store.delete(Pack.prefix(history) + fileName);
+        }
+    }
+
+    private Closeable request() {
+        waitingSinceNanos.put(Thread.currentThread(), System.nanoTime());
+        return () -> waitingSinceNanos.remove(Thread.currentThread());
+    }
+
+    /** Describes the problem if a request has been waiting for longer than this. */
+    Optional<IOException> hanging(Duration limit) {
+        return waitingSinceNanos.values().stream()
+                .filter(since -> System.nanoTime() - since > limit.toNanos())
+                .findAny()
+                .map(_ -> new IOException(store + " has not answered for " + TimeSpan.print(limit)));
+    }
+
+    @Override
+    public void close() {
+        reads.shutdownNow();
+    }
+}

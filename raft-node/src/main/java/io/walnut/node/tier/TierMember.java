@@ -1,0 +1,35 @@
+package io.walnut.node.tier;
+
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+
+/** What tiered storage needs from its member of the Raft group. */
+interface TierMember {
+    /** Returns the applied state. After a snapshot has been installed, this is another object. */
+    LogIndex index();
+
+    /** Reads and verifies a command in the WAL. */
+    ByteBuffer readCommand(long lsn) throws IOException;
+
+    /** Returns when the command has been applied here. After a {@link CompletionException}, it may or may not take effect. */
+    void commit(Command command);
+
+    /** Returns whether a disk of the cluster is nearly full. */
+    boolean isShortOfSpace();
+
+    /**
+     * What a leader knows at the start of a round of work.
+     *
+     * @param history the committed history id of the cluster
+     * @param nowMs the time of the cluster
+     */
+    record Round(String history, long term, long nowMs) {
+        /** Returns whether this much time has passed since an earlier round, or the clock was set back by as much. */
+        boolean isAfter(long sinceMs, Duration duration) {
+            return Math.abs(nowMs - sinceMs) >= duration.toMillis();
+        }
+    }
+}

@@ -1,0 +1,161 @@
+package io.walnut.node.tier;
+
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.metrics.Metric;
+import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.objects.ObjectStores;
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.read.ArchiveReader;
+import io.walnut.node.service.group.GroupLeader;
+import io.walnut.node.task.PeriodicTask;
+import io.walnut.wal.logs.ArchiveIndex;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/**
+ * The tiered storage of a node. One thread does the leader's work and one scrubs. A third raises the alarms, and never waits for the
+ * store. A node without a store has only the third.
+ */
+public final class TieredStorage implements AutoCloseable {
+    /** A background request counts as hanging after this many read timeouts, because it may carry a whole pack. */
+    private static final int HANG_TIMEOUTS = 3;
+
+    /** A round that finds little to do rests this many times as long as it took, because it may have searched very many logs. */
+    private static final int REST = 4;
+
+    private static final int LONGEST_REST_INTERVALS = 30;
+
+    private final NodeConfig config;
+    private final Optional<ObjectStore> objects;
+    private final Optional<PackStore> store;
+    private final ArchiveReader reader;
+    private final TierProblems problems = new TierProblems();
+    private final ScheduledThreadPoolExecutor threads = new ScheduledThreadPoolExecutor(
+            0, Thread.ofPlatform().daemon().name("tier-", 1).factory());
+
+    /** Owned by the thread of the leader's work. */
+    private Duration pause = Duration.ZERO;
+
+    /** Opens the store, if one is configured, but sends no request. */
+    public TieredStorage(NodeConfig config) throws IOException {
+        this.config = config;
+        this.objects = config.tierStore().isPresent()
+                ? Optional.of(ObjectStores.open(config.tierStore().get()))
+                : Optional.empty();
+        this.store = objects.map(opened -> new PackStore(opened, problems));
+        this.reader = objects.map(opened -> new ArchiveReader(
+                        opened, config.tier().cacheBytes(), config.tier().readTimeout()))
+                .orElse(ArchiveReader.NONE);
+    }
+
+    public ArchiveReader reader() {
+        return reader;
+    }
+
+    /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
+    public AutoCloseable start(RaftGroupNode group, GroupLeader leader, NodeMetrics metrics) {
+        var member = new GroupTierMember(group, leader, config.segmentBytes());
+        Supplier<ArchiveIndex> index = () -> member.index().archive();
+        Duration interval = config.tier().interval();
+        Optional<TierLeader> work = store.map(packs -> new TierLeader(
+                member, packs, reader, problems, config.tier(), config.limits().entryBytes()));
+        work.ifPresent(tasks -> new PeriodicTask("archive records", () -> lead(member, tasks))
+                .scheduleInOwnThread(threads, interval, () -> pause));
+        store.ifPresent(packs -> {
+            var scrubber = new PackScrubber(index, packs, problems, config.tier());
+            long startNanos = System.nanoTime();
+            new PeriodicTask(
+                            "scrub the archive",
+                            () -> scrub(
+                                    scrubber,
+                                    TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos),
+                                    group.isReadyLeader()))
+                    .scheduleInOwnThread(threads, interval, () -> interval);
+        });
+        new PeriodicTask("watch the archive", () -> watch(member))
+                .scheduleInOwnThread(threads, interval, () -> interval);
+
+        metrics.gauge(Metric.WALNUT_TIER_PACKS, () -> index.get().packCount());
+        metrics.gauge(Metric.WALNUT_TIER_SIZE_BYTES, () -> index.get().packBytes());
+        metrics.gauge(
+                Metric.WALNUT_TIER_INHERITED_PACKS,
+                () -> PackRewriter.inherited(index.get(), group.membership().historyInLog())
+                        .count());
+        metrics.gauge(
+                Metric.WALNUT_TIER_BACKLOG_BYTES,
+                () -> work.filter(_ -> group.isReadyLeader())
+                        .map(TierLeader::backlogBytes)
+                        .orElse(0L));
+        metrics.counter(
+                Metric.WALNUT_TIER_UPLOADED_BYTES_TOTAL,
+                () -> store.map(packs -> packs.uploadedBytes.sum()).orElse(0L));
+        metrics.counter(Metric.WALNUT_TIER_FETCHED_BYTES_TOTAL, reader::fetchedBytes);
+        return threads::shutdownNow;
+    }
+
+    private void lead(GroupTierMember member, TierLeader work) {
+        Duration interval = config.tier().interval();
+        pause = interval;
+        long startNanos = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+        Optional<TierMember.Round> round = member.round();
+        if (round.isEmpty()) {
+            work.resign();
+        } else if (work.run(round.get())) {
+            pause = Duration.ZERO;
+        } else {
+            long workedNanos = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - startNanos;
+            pause = Duration.ofNanos(
+                    Math.clamp(REST * workedNanos, interval.toNanos(), LONGEST_REST_INTERVALS * interval.toNanos()));
+        }
+    }
+
+    private void scrub(PackScrubber scrubber, long nowMs, boolean leads) {
+        String action = "check packs";
+        try {
+            scrubber.step(nowMs, leads);
+            problems.ended(action);
+        } catch (IOException e) {
+            if (!threads.isShutdown()) {
+                problems.failed(action, e);
+            }
+        }
+    }
+
+    private void watch(GroupTierMember member) {
+        ArchiveIndex index = member.index().archive();
+        problems.report(
+                "serve a read", reader.recheck(index, config.tier().interval().multipliedBy(5)));
+        problems.report(
+                "reach the store",
+                store.isPresent()
+                        ? store.get().hanging(config.tier().readTimeout().multipliedBy(HANG_TIMEOUTS))
+                        : missingLocation(member, index));
+        member.group().health().reportArchive(problems.isUnavailable(), problems.hasDamage());
+    }
+
+    private static Optional<IOException> missingLocation(GroupTierMember member, ArchiveIndex index) {
+        boolean needed = index.packCount() > 0
+                || member.round()
+                        .filter(round -> !index.backlogs(round.nowMs()).isEmpty())
+                        .isPresent();
+        return needed
+                ? Optional.of(
+                        new IOException(
+                                "logs use keep-local, but tier.location is not set on this node; give it the same value on every member"))
+                : Optional.empty();
+    }
+
+    @Override
+    public void close() {
+        threads.shutdownNow();
+        reader.close();
+        store.ifPresent(PackStore::close);
+        objects.ifPresent(ObjectStore::close);
+    }
+}

@@ -1,0 +1,243 @@
+package io.walnut.node.tier;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.node.pack.ArchivedBatch;
+import io.walnut.node.pack.ExtentWriter;
+import io.walnut.node.pack.PackWriter;
+import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class TierLeaderTest {
+    private final TierSimulation sim = new TierSimulation(TierSimulation.SMALL);
+    private final TierSimulation.Leader leader = sim.elect();
+    private final ArchiveIndex archive = sim.index.archive();
+    private final long a = sim.create("a");
+    private final long b = sim.create("b");
+
+    @AfterEach
+    void close() {
+        sim.close();
+    }
+
+    @Test
+    void recordsWithinTheAgeOrSizeStayLocal() throws IOException {
+        sim.configure("a", LogPolicy.Setting.KEEP_LOCAL_BYTES, 0);
+        sim.configure("a", LogPolicy.Setting.KEEP_LOCAL_MS, 60_000);
+        sim.configure("b", LogPolicy.Setting.KEEP_LOCAL_BYTES, 1_000);
+        sim.append(50, a, b);
+        sim.nowMs += 60_000;
+        sim.append(5, a, b);
+        leader.archiveAll();
+        assertThat(archive.extents(a).endOffset()).isEqualTo(100);
+        assertThat(sim.index.details("b").orElseThrow().bytes()
+                        - archive.extents(b).bytes())
+                .isBetween(890L, 1_000L);
+        sim.assertReadable();
+    }
+
+    @Test
+    void smallBacklogWaitsUnlessADiskIsNearlyFull() {
+        sim.append(10, a, b);
+        leader.run();
+        assertThat(sim.objects).isEmpty();
+        sim.shortOfSpace = true;
+        leader.run();
+        assertThat(sim.wal).isEmpty();
+    }
+
+    @Test
+    void slowLogHasFewExtentsAndFewUploadsOfEachRecord() throws IOException {
+        try (var large = new TierSimulation(TierSimulation.config(4 << 20, 1 << 20))) {
+            TierSimulation.Leader own = large.elect();
+            long log = large.create("slow");
+            for (int i = 0; i < 300; i++) {
+                large.append(1, log);
+                own.archiveAll();
+            }
+            Extents extents = large.index.archive().extents(log);
+            assertThat(extents.list()).hasSizeLessThan(9);
+            assertThat(own.packs.uploadedBytes.sum()).isLessThan(12 * extents.bytes());
+            own.settle();
+            large.assertSettled();
+        }
+    }
+
+    @Test
+    void openTransactionStaysLocalAndAnAbortedOneIsAGap() throws IOException {
+        ProducerEpoch producer =
+                ((Result.Initialized) sim.apply(new Command.InitTransactions(sim.nowMs, "t", 1, 7, null))).producer();
+        sim.append(3, a);
+        sim.apply(new Command.JoinTransaction(sim.nowMs, "t", producer, List.of(a)));
+        sim.apply(new Command.Append(sim.nowMs, List.of(sim.batch(a, 7, 0).inTransaction())));
+        sim.append(3, a);
+        leader.archiveAll();
+        assertThat(archive.extents(a).endOffset()).isEqualTo(6);
+        sim.apply(new Command.EndTransaction(sim.nowMs, "t", producer, false));
+        sim.append(3, a);
+        leader.settle();
+        sim.assertSettled();
+        assertThat(TierSimulation.readAll(sim.pages(leader.store), a)).hasSize(9);
+    }
+
+    @Test
+    void retryOfAnArchivedBatchIsADuplicate() {
+        var append = new Command.Append(sim.nowMs, List.of(sim.batch(a, 7, 0)));
+        sim.apply(append);
+        leader.archiveAll();
+        assertThat(sim.wal).isEmpty();
+        assertThat(sim.apply(append))
+                .isEqualTo(new Result.Appends(List.of(new Result.Appended(0, 2, append.timestampMs(), true))));
+    }
+
+    @Test
+    void alteredLocalBatchIsNotArchivedAndStopsOnlyItsLog() throws IOException {
+        sim.append(5, a);
+        long lsn = sim.wal.lastKey();
+        sim.append(200, a, b);
+        ByteBuffer entry = sim.readCommand(lsn);
+        Runnable flip = () -> entry.put(entry.limit() - 1, (byte) ~entry.get(entry.limit() - 1));
+        flip.run();
+        leader.settle();
+        assertThat(archive.extents(a).endOffset()).isEqualTo(8);
+        assertThat(archive.extents(b).endOffset()).isEqualTo(400);
+        assertThat(leader.problems.isUnavailable()).isTrue();
+        flip.run();
+        leader.settle();
+        sim.assertSettled();
+        assertThat(leader.problems.isUnavailable()).isFalse();
+    }
+
+    @Test
+    void acceptedLossIsStillReportedAfterArchiving() throws IOException {
+        sim.append(2, a);
+        sim.lostLsns.add(sim.wal.firstKey());
+        leader.archiveAll();
+        assertThat(sim.wal).isEmpty();
+        PageReader pages = sim.pages(leader.store);
+        assertThatThrownBy(() -> TierSimulation.readAll(pages, a)).hasCauseInstanceOf(AcceptedLossException.class);
+        assertThat(pages.read(a, new PageReader.Query(2, 4, 2, 1, null))
+                        .orElseThrow()
+                        .runs())
+                .hasSize(1);
+    }
+
+    @Test
+    void retentionRemovesTheSameRecordsAsWithoutAnArchive() throws IOException {
+        sim.append(150, a, b);
+        long lastMs = sim.nowMs;
+        leader.archiveAll();
+        for (int left = 140; left >= 0; left -= 5) {
+            sim.nowMs += 5_000;
+            sim.configure("a", LogPolicy.Setting.MAX_AGE_MS, sim.nowMs - lastMs + 10L * left);
+            sim.configure("b", LogPolicy.Setting.MAX_BYTES, 1 + 60L * left);
+            sim.index.expiry(sim.nowMs, 10).forEach(sim::apply);
+            sim.model.expiry(sim.nowMs, 10).forEach(command -> sim.model.apply(0, command.encode()));
+            leader.run();
+            leader.run();
+            assertThat(sim.index.list("", "", 2)).isEqualTo(sim.model.list("", "", 2));
+        }
+        assertThat(sim.index.describe(b).orElseThrow().startOffset()).isEqualTo(298);
+        sim.assertReadable();
+    }
+
+    @Test
+    void unusedPackIsDeletedOnlyAfterTheDelay() {
+        sim.append(5, a);
+        leader.settle();
+        sim.apply(new Command.Delete("a", 0));
+        leader.runFor(TierSimulation.DELETE_DELAY.minusSeconds(5));
+        assertThat(sim.objects).hasSize(1);
+        leader.runFor(Duration.ofSeconds(10));
+        assertThat(sim.objects).isEmpty();
+    }
+
+    @Test
+    void onlyOwnStraysOfPastTermsAreDeleted() {
+        String stray = new PackId(0, 5).fileName();
+        List<String> kept =
+                List.of("packs/first/notes.txt", "packs/other/" + stray, "packs/first/" + new PackId(9, 0).fileName());
+        Stream.concat(kept.stream(), Stream.of("packs/first/" + stray, "packs/first/" + stray + ".12.tmp"))
+                .forEach(name -> sim.objects.put(name, new byte[1]));
+        leader.run();
+        assertThat(sim.objects.keySet()).containsExactlyInAnyOrderElementsOf(kept);
+    }
+
+    @Test
+    void clusterWithANewHistoryCopiesThePacksOfItsSourceAndDeletesNone() throws IOException {
+        sim.append(100, a, b);
+        leader.settle();
+        Set<String> source = Set.copyOf(sim.objects.keySet());
+        sim.history = "second";
+        sim.apply(new Command.Delete("b", 0));
+        sim.elect().settle();
+        assertThat(sim.objects.keySet()).containsAll(source);
+        sim.objects.keySet().removeAll(source);
+        sim.assertSettled();
+    }
+
+    @Test
+    void scrubReportsADamagedPackUntilItIsPutBack() throws IOException {
+        sim.append(100, a);
+        leader.archiveAll();
+        Pack pack = archive.neededPacks().getFirst();
+        var scrubber = new PackScrubber(() -> archive, leader.packs, leader.problems, TierSimulation.SMALL);
+        sim.objects.computeIfPresent(pack.name(), (_, bytes) -> SteppedStore.flipped(bytes));
+        for (int second = 0; second < 10; second++) {
+            scrubber.step(second * 1_000L, true);
+        }
+        leader.settle();
+        assertThat(leader.problems.damagedPacks()).containsExactly(pack);
+        sim.objects.computeIfPresent(pack.name(), (_, bytes) -> SteppedStore.flipped(bytes));
+        scrubber.step(20_000, false);
+        assertThat(leader.problems.hasDamage()).isFalse();
+        sim.assertSettled();
+    }
+
+    @Test
+    void hangingRequestIsReportedWhileItWaits() {
+        List<Boolean> reported = new ArrayList<>();
+        leader.store.hook =
+                _ -> reported.add(leader.packs.hanging(Duration.ZERO).isPresent());
+        leader.run();
+        assertThat(reported).contains(true);
+        assertThat(leader.packs.hanging(Duration.ZERO)).isEmpty();
+    }
+
+    @Test
+    void packHasTheDocumentedBytes() {
+        var extent = new ExtentWriter(1, 2, 512);
+        extent.add(new ArchivedBatch(
+                new BatchLocation(9, 0, 2, 1, 5, 1, new RecordTimes(4, true)), 7, ByteBuffer.wrap(new byte[] {'x'})));
+        String block = "09020105" + "0301" + "01" + "00000007" + "78";
+        byte[] expected = HexFormat.of()
+                .parseHex("575041434b01" + "0000000000000001" + "00000001" + "0000000c"
+                        + "%08x"
+                                .formatted(PackWriter.crc32c(
+                                        ByteBuffer.wrap(HexFormat.of().parseHex(block))))
+                        + "%016x%016x%016x%016x%016x%016x%016x".formatted(2, 3, 1, 5, 5, 4, 5) + block);
+        assertThat(PackWriter.encode(new PackId(1, 1), "h", List.of(extent)).bytes())
+                .isEqualTo(ByteBuffer.wrap(expected));
+    }
+}

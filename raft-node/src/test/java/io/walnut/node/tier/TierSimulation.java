@@ -1,0 +1,261 @@
+package io.walnut.node.tier;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.config.TierConfig;
+import io.walnut.node.pack.PackWriter;
+import io.walnut.node.read.AcceptedLossException;
+import io.walnut.node.read.ArchiveReader;
+import io.walnut.node.read.PageReader;
+import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.archive.Pack;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.LongStream;
+
+/**
+ * A replicated state, a WAL, a store and a clock, on which a test steps leaders. The WAL drops entries as soon as it may. A second state
+ * gets the same commands without the archive, and says what readers must see.
+ */
+final class TierSimulation implements AutoCloseable {
+    static final Duration DELETE_DELAY = Duration.ofSeconds(20);
+    static final TierConfig SMALL = config(4096, 512);
+
+    final Map<String, byte[]> objects = new ConcurrentSkipListMap<>();
+    final NavigableMap<Long, ByteBuffer> wal = new ConcurrentSkipListMap<>();
+    final Set<Long> lostLsns = new HashSet<>();
+    final LogIndex index = new LogIndex();
+    final LogIndex model = new LogIndex();
+    long nowMs = 1_000_000;
+    boolean shortOfSpace;
+    String history = "first";
+
+    private final TierConfig config;
+    private final List<ByteBuffer> commands = new ArrayList<>();
+    private final List<Runnable> closers = new ArrayList<>();
+    private final Random random = new Random(1);
+    private long terms;
+
+    TierSimulation(TierConfig config) {
+        this.config = config;
+        apply(new Command.Upgrade(LogIndex.VERSION));
+    }
+
+    static TierConfig config(int packBytes, int blockBytes) {
+        return new TierConfig(
+                Duration.ofMillis(100),
+                packBytes,
+                blockBytes,
+                Duration.ofSeconds(5),
+                DELETE_DELAY,
+                Duration.ofMinutes(1),
+                8 << 20,
+                1 << 20,
+                Duration.ofHours(1),
+                true);
+    }
+
+    Result apply(Command command) {
+        long lsn = commands.size();
+        commands.add(command.encode());
+        wal.put(lsn, command.encode());
+        if (!(command instanceof Command.Archive || command instanceof Command.Retain)) {
+            Result _ = model.apply(lsn, command.encode());
+        }
+        Result result = index.apply(lsn, command.encode());
+        wal.headMap(index.neededLsn()).clear();
+        return result;
+    }
+
+    /** Creates a log that keeps nothing local, and returns its id. */
+    long create(String name) {
+        return ((Result.Done) apply(
+                        new Command.Configure(nowMs, name, 0, true, Map.of(LogPolicy.Setting.KEEP_LOCAL_BYTES, 1L))))
+                .log()
+                .id();
+    }
+
+    void configure(String name, LogPolicy.Setting setting, long value) {
+        apply(new Command.Configure(nowMs, name, 0, false, Map.of(setting, value)));
+    }
+
+    /** Appends entries with one batch of two records for each log. */
+    void append(int entries, long... logIds) {
+        for (int i = 0; i < entries; i++) {
+            apply(new Command.Append(
+                    nowMs += 10,
+                    LongStream.of(logIds).mapToObj(id -> batch(id, 0, 0)).toList()));
+        }
+    }
+
+    Command.AppendItem batch(long logId, long producerId, long sequence) {
+        ByteBuffer bytes = ByteBuffer.wrap(RecordBatch.newBuilder()
+                .addRecords(record())
+                .addRecords(record())
+                .build()
+                .toByteArray());
+        return new Command.AppendItem(logId, producerId, 0, sequence, 2, PackWriter.crc32c(bytes), bytes)
+                .withRecordTimes(new RecordTimes(random.nextInt(1_000), false));
+    }
+
+    private io.walnut.protocol.v1.Record record() {
+        byte[] value = new byte[10 + random.nextInt(40)];
+        random.nextBytes(value);
+        return io.walnut.protocol.v1.Record.newBuilder()
+                .setValue(ByteString.copyFrom(value))
+                .build();
+    }
+
+    ByteBuffer readCommand(long lsn) throws IOException {
+        ByteBuffer command = wal.get(lsn);
+        if (lostLsns.contains(lsn)) {
+            throw new AcceptedLossException(lsn);
+        }
+        if (command == null) {
+            throw new IOException("the WAL lacks LSN " + lsn);
+        }
+        return command.duplicate();
+    }
+
+    ArchiveReader reader(SteppedStore store, long cacheBytes, Duration timeout) {
+        var reader = new ArchiveReader(store, cacheBytes, timeout);
+        closers.add(reader::close);
+        return reader;
+    }
+
+    /** Returns a reader with an empty cache. */
+    PageReader pages(SteppedStore store) {
+        return pages(reader(store, config.cacheBytes(), config.readTimeout()));
+    }
+
+    PageReader pages(ArchiveReader reader) {
+        return new PageReader(() -> index, this::readCommand, reader);
+    }
+
+    PageReader modelPages() {
+        return new PageReader(() -> model, lsn -> commands.get((int) lsn).duplicate());
+    }
+
+    static List<RecordPage.Run> readAll(PageReader pages, long logId) throws IOException {
+        LogInfo log = pages.index().describe(logId).orElseThrow();
+        List<RecordPage.Run> runs = new ArrayList<>();
+        for (long next = log.startOffset(); next < log.endOffset(); ) {
+            RecordPage page = pages.read(
+                            logId, new PageReader.Query(next, log.endOffset(), Long.MAX_VALUE, 1 << 20, null))
+                    .orElseThrow();
+            assertThat(page.nextOffset()).isGreaterThan(next);
+            runs.addAll(page.runs());
+            next = page.nextOffset();
+        }
+        return runs;
+    }
+
+    void assertReadable() throws IOException {
+        try (var reader = new ArchiveReader(new SteppedStore(objects))) {
+            for (long logId : model.ids()) {
+                assertThat(readAll(pages(reader), logId)).isEqualTo(readAll(modelPages(), logId));
+            }
+        }
+    }
+
+    /** Everything is archived, and the store has nothing but live bytes. */
+    void assertSettled() throws IOException {
+        assertReadable();
+        assertThat(wal).isEmpty();
+        assertThat(index.archive().packsWithDeadBytes()).isEmpty();
+        assertThat(objects.keySet())
+                .containsExactlyElementsOf(
+                        index.archive().neededPacks().stream().map(Pack::name).toList());
+    }
+
+    Leader elect() {
+        return new Leader();
+    }
+
+    /** Its commands are applied even after it has been deposed, as if it had been elected again without noticing. */
+    final class Leader implements TierMember {
+        final SteppedStore store = new SteppedStore(objects);
+        final TierProblems problems = new TierProblems();
+        final PackStore packs = new PackStore(store, problems);
+        private final long term = ++terms;
+        private final TierLeader work = new TierLeader(
+                this, packs, reader(store, config.cacheBytes(), config.readTimeout()), problems, config, 1 << 20);
+
+        Leader() {
+            closers.add(packs::close);
+        }
+
+        /** Works until it is idle, while the clock stands still. */
+        void run() {
+            for (int steps = 0; work.run(new Round(history, term, nowMs)); steps++) {
+                assertThat(steps).isLessThan(1_000);
+            }
+        }
+
+        void runFor(Duration time) {
+            for (long end = nowMs + time.toMillis(); nowMs < end; nowMs += 5_000) {
+                run();
+            }
+            run();
+        }
+
+        void archiveAll() {
+            runFor(config.maxDelay());
+        }
+
+        void settle() {
+            runFor(DELETE_DELAY.multipliedBy(12));
+        }
+
+        @Override
+        public LogIndex index() {
+            return index;
+        }
+
+        @Override
+        public ByteBuffer readCommand(long lsn) throws IOException {
+            return TierSimulation.this.readCommand(lsn);
+        }
+
+        @Override
+        public void commit(Command command) {
+            try {
+                store.hook.at("before commit");
+                if (apply(command) instanceof Result.Rejected rejected) {
+                    throw new IOException(rejected.toString());
+                }
+                store.hook.at("after commit");
+            } catch (IOException e) {
+                throw new CompletionException(e);
+            }
+        }
+
+        @Override
+        public boolean isShortOfSpace() {
+            return shortOfSpace;
+        }
+    }
+
+    @Override
+    public void close() {
+        closers.forEach(Runnable::run);
+    }
+}
