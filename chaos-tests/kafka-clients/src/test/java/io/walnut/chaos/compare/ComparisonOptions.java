@@ -1,0 +1,105 @@
+package io.walnut.chaos.compare;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import picocli.CommandLine.Option;
+
+/** What to measure, and for how long. */
+final class ComparisonOptions {
+    @Option(
+            names = "--systems",
+            split = ",",
+            paramLabel = "SYSTEM",
+            description = "The systems, in the order in which they run.")
+    List<Contender> systems = List.of(Contender.values());
+
+    @Option(names = "--rows", split = ",", paramLabel = "ROW", description = "The workloads.")
+    List<ComparisonRow> rows = List.of(ComparisonRow.values());
+
+    @Option(names = "--repetitions", paramLabel = "N", description = "Measured rounds of each row.")
+    int repetitions = 3;
+
+    @Option(names = "--seconds", paramLabel = "SECONDS", description = "Length of a round.")
+    double seconds = 4;
+
+    @Option(names = "--warm-up", paramLabel = "SECONDS", description = "Longest warm-up of a row.")
+    double warmUp = 40;
+
+    @Option(
+            names = "--first-warm-up",
+            paramLabel = "SECONDS",
+            description = "A higher limit for the first load on a cluster, and for the row clients.")
+    double firstWarmUp = 0;
+
+    @Option(names = "--kills", paramLabel = "N", description = "Rounds of the row failover.")
+    int kills = 3;
+
+    @Option(
+            names = "--rates",
+            split = ",",
+            paramLabel = "RATE",
+            description = "Records per second of the row fixed-rate.")
+    List<Integer> rates = List.of(2_000, 15_000, 30_000, 60_000);
+
+    @Option(
+            names = "--half-load",
+            paramLabel = "RATE",
+            description = "Records per second of the background load in the row half-load.")
+    int halfLoad = 30_000;
+
+    @Option(
+            names = "--jvm-option",
+            paramLabel = "OPTION",
+            description = "A further JVM option of each node, without spaces. Can be repeated.")
+    List<String> jvmOptions = new ArrayList<>();
+
+    @Option(
+            names = "--out",
+            paramLabel = "DIR",
+            description = "Directory for the results, and for the nodes' data during the run.")
+    Path out = Path.of("target", "compare-" + Instant.now().getEpochSecond());
+
+    void validate() {
+        if (repetitions < 1 || kills < 1 || halfLoad < 1 || rates.isEmpty() || Collections.min(rates) < 1) {
+            throw new IllegalArgumentException("--repetitions, --kills, --rates and --half-load must be at least 1");
+        }
+        if (!(seconds >= 0.1 && seconds <= 60)) {
+            throw new IllegalArgumentException("--seconds is " + seconds + "; expected 0.1 to 60");
+        }
+        if (!(warmUp >= 0 && firstWarmUp >= 0)) {
+            throw new IllegalArgumentException("--warm-up and --first-warm-up must be at least 0");
+        }
+    }
+
+    List<ComparisonRow> selectedRows() {
+        return rows.stream().distinct().sorted().toList();
+    }
+
+    List<Integer> ratesOf(ComparisonRow row) {
+        return row == ComparisonRow.FIXED_RATE ? rates : List.of(row == ComparisonRow.HALF_LOAD ? halfLoad : 0);
+    }
+
+    /** Returns the time after which a row counts as hung. */
+    Duration rowTimeout() {
+        return Duration.ofMinutes(5L + kills).plusSeconds((long) (warmUp + firstWarmUp + 5 * seconds * repetitions));
+    }
+
+    String describe() {
+        return repetitions + " rounds of " + Spread.text(seconds) + " s after at most " + Spread.text(warmUp)
+                + " s of warm-up"
+                + (firstWarmUp > warmUp ? " (" + Spread.text(firstWarmUp) + " s at first)" : "")
+                + (Files.exists(distribution().resolve("lib/walnut.aot")) ? "; Walnut has an AOT cache" : "")
+                + (jvmOptions.isEmpty() ? "" : "; nodes with " + String.join(" ", jvmOptions));
+    }
+
+    static Path distribution() {
+        return Path.of(Objects.requireNonNull(
+                System.getProperty("compare.distribution"), "the property compare.distribution"));
+    }
+}

@@ -1,0 +1,56 @@
+package io.walnut.chaos.compare;
+
+import java.util.Locale;
+
+/** The workloads, in the order in which they run. Those that disturb a cluster most come last. */
+enum ComparisonRow {
+    START_UP("start of a new cluster to the first acknowledgement", "s"),
+    SATURATED_1K("1 KiB, saturated", "records/s"),
+    MEMORY("anonymous memory of the largest node under load", "MB"),
+    SATURATED_100("100 B, saturated", "records/s"),
+    LZ4("1 KiB, saturated, lz4", "records/s"),
+    CLIENTS("16 clients, 1 in flight each", "records/s"),
+    LATENCY("1 KiB, 1 in flight, p50", "ms"),
+    HALF_LOAD("p99 of single appends beside", "ms"),
+    FIXED_RATE("p99 from the due time at", "ms"),
+    END_TO_END("producer to consumer, mean", "ms"),
+    READ("read back", "MB/s"),
+    TRANSACTIONS("transactions of 10 records", "commits/s"),
+    PARTITIONS("1 KiB, saturated, 1,000 partitions", "records/s"),
+    FAILOVER("kill -9 of the leader to the next acknowledgement", "s");
+
+    private final String title;
+    private final String unit;
+
+    ComparisonRow(String title, String unit) {
+        this.title = title;
+        this.unit = unit;
+    }
+
+    /** Returns the title. {@code offeredRate} is 0 for a row without a fixed rate. */
+    String title(int offeredRate) {
+        return offeredRate == 0 ? title : String.format(Locale.ROOT, "%s %,d records/s", title, offeredRate);
+    }
+
+    String unit() {
+        return unit;
+    }
+
+    int partitions() {
+        return this == PARTITIONS ? 1000 : 1;
+    }
+
+    int recordBytes() {
+        return this == SATURATED_100 ? 100 : 1024;
+    }
+
+    /** Returns whether the row measures a continuous load, for which warm-up and processor time matter. */
+    boolean isSteady() {
+        return this != START_UP && this != MEMORY && this != FAILOVER;
+    }
+
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+}
