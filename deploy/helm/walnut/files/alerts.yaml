@@ -278,3 +278,28 @@ groups:
           summary: A member's access file or certificates need attention.
           description: Member {{ $labels.member }} has a different access file, cannot reload its credentials, or has an expiring certificate. See its log.
           runbook_url: docs/operate/runbooks.md#walnutalarmsecurity
+  # Without the labels "cursor" and "log", an alert is about the worst cursor that has no series of its own.
+  - name: walnut.consumers
+    rules:
+      - alert: WalnutConsumerStuck
+        expr: max by (namespace, job, log, cursor) (walnut_cursor_stalled_seconds) > 600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer makes no progress although records are waiting.
+          description: >-
+            {{ if $labels.cursor }}Cursor {{ $labels.cursor }} of log {{ $labels.log }}{{ else }}A cursor that the metrics do not name{{ end }}
+            has not moved for {{ $value | humanizeDuration }}.
+          runbook_url: docs/operate/runbooks.md#walnutconsumerstuck
+      - alert: WalnutConsumerLagHigh
+        expr: max by (namespace, job, log, cursor) (walnut_cursor_lag_seconds) > 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer is more than an hour behind.
+          description: >-
+            {{ if $labels.cursor }}Cursor {{ $labels.cursor }} of log {{ $labels.log }}{{ else }}A cursor that the metrics do not name{{ end }}
+            is {{ $value | humanizeDuration }} behind.
+          runbook_url: docs/operate/runbooks.md#walnutconsumerlaghigh

@@ -19,6 +19,22 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="WalnutNodeDown", instance="bad"}', value: 1}
+  - name: consumers that are stuck or far behind, once for all nodes
+    interval: 1m
+    input_series:
+      - {series: 'walnut_cursor_stalled_seconds{instance="a", log="l", cursor="bad"}', values: 601x15 stale}
+      - {series: 'walnut_cursor_stalled_seconds{instance="b", log="l", cursor="bad"}', values: 601x16}
+      - {series: 'walnut_cursor_stalled_seconds{instance="b", log="l", cursor="good"}', values: 600x16}
+      - {series: 'walnut_cursor_stalled_seconds{instance="b", job="bad-unnamed"}', values: 601x16}
+      - {series: 'walnut_cursor_lag_seconds{instance="b", log="l", cursor="bad-slow"}', values: 3601x16}
+      - {series: 'walnut_cursor_lag_seconds{instance="b", log="l", cursor="good"}', values: 3600x16}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="WalnutConsumerStuck", log="l", cursor="bad"}', value: 1}
+          - {labels: '{alertname="WalnutConsumerStuck", job="bad-unnamed"}', value: 1}
+          - {labels: '{alertname="WalnutConsumerLagHigh", log="l", cursor="bad-slow"}', value: 1}
   - name: clusters of which no node answers, also if none ever has
     interval: 1m
     input_series:

@@ -87,10 +87,34 @@ test('the keyboard finds a log, opens a record and turns the page', async t => {
   await see(page, '#records details[open]', 'Appended');
 });
 
+test('consumers are listed worst first, can be searched, and lead to their logs', async t => {
+  const page = await open(t, setup.nodes.n1.url + '#consumers');
+  await see(page, '#consumer-figures', '1 up to date');
+  await see(page, '#consumer-rows tr:first-child', /mailer.*numbers42/);
+  await page.fill('#consumer-search', 'bill');
+  await see(page, '#consumer-rows tr:only-child', 'billing');
+  await page.click('#consumer-rows a');
+  await see(page, '#records', 'number 99');
+});
+
+test('a stuck consumer is marked and comes first, and its names stay text', async t => {
+  const page = await open(t, setup.nodes.n1.url);
+  // Ten minutes are too long to wait for, and no node accepts such a name.
+  await page.route(/v1\/cursors/, route => route.fulfill({json: {measured_ms: Date.now(), complete: true, cursors: [
+    {log: 'orders/0', name: 'kafka/search-index', lag: 1_204_311, lag_ms: 9_000_000, stalled_ms: 900},
+    {log: 'payments', name: '<img src=x onerror=alert(1)>', lag: 12, lag_ms: 700_000, stalled_ms: 700_000},
+    {log: 'payments', name: 'mailer', lag: 0, lag_ms: 0, stalled_ms: 0},
+  ]}}));
+  await page.click('nav [href="#consumers"]');
+  await see(page, '#consumer-rows tr:first-child', '<img src=x onerror=alert(1)> stuck');
+  await audit(page);
+});
+
 test('every view is accessible, and fits a narrow window', async t => {
   const page = await open(t, setup.nodes.n1.url);
   for (const [view, selector, text] of [
     ['overview', '#segments', 'next entry'], ['logs/numbers', '#records', 'number 99'], ['explain', '#answers', 'leaves 2 of 3'],
+    ['consumers', '#consumer-rows', 'mailer'],
   ]) {
     await page.goto(`${setup.nodes.n1.url}#${view}`);
     await see(page, selector, text);

@@ -92,14 +92,24 @@ final class AdminCalls {
     }
 
     LogDetails details(String log) {
+        DescribeLogResponse answer = describeWithDetails(log, false);
+        return LogDetails.of(answer.getLog(), answer.getDetails());
+    }
+
+    List<ConsumerLag> lag(String log) {
+        return ConsumerLag.of(describeWithDetails(log, true));
+    }
+
+    private DescribeLogResponse describeWithDetails(String log, boolean lagTimes) {
         DescribeLogRequest request = describeRequest(log, ReadConsistency.READ_CONSISTENCY_LINEARIZABLE).toBuilder()
                 .setWithDetails(true)
+                .setWithLagTimes(lagTimes)
                 .build();
         DescribeLogResponse answer = caller.call(LogServiceGrpc.getDescribeLogMethod(), request);
         if (!answer.hasDetails()) {
             throw ClientErrors.oldNode();
         }
-        return LogDetails.of(answer.getLog(), answer.getDetails());
+        return answer;
     }
 
     LogDetails alter(String log, LogSettings settings) {

@@ -548,6 +548,16 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return async.supply(() -> cursors(log));
     }
 
+    /** Returns the same cursors as {@link #cursors(String)}, each with the age of its oldest unread record. */
+    public List<ConsumerLag> lag(String log) {
+        return admin.lag(log);
+    }
+
+    /** Returns the lag of the cursors of a log without blocking; see {@link #lag(String)}. */
+    public CompletableFuture<List<ConsumerLag>> lagAsync(String log) {
+        return async.supply(() -> lag(log));
+    }
+
     /** Removes a named position. Has no effect if there is none. */
     public void removeCursor(String log, String cursor) {
         admin.commitCursor(CursorMove.of(log, cursor, -1, 0), true);

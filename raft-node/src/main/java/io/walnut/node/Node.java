@@ -187,6 +187,7 @@ public final class Node implements AutoCloseable {
                         config.nodeId(),
                         config.kafka().port());
             }
+            opened(opened, service.lag().monitor()).start(metrics);
             NodeGauges.register(metrics, group, leader, node::health);
             // Also without a console of its own, because the consoles of the other members ask for its report.
             Api api = Api.of(config, service, cluster, metrics);

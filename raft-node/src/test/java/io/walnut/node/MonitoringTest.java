@@ -56,6 +56,10 @@ class MonitoringTest {
         Members.await(
                 "all nodes have a snapshot",
                 () -> IntStream.rangeClosed(1, 3).allMatch(n -> cluster.value(n, "walnut_snapshot_size_bytes") > 0));
+        Members.await(
+                "all nodes have measured the lag",
+                () -> IntStream.rangeClosed(1, 3)
+                        .allMatch(n -> cluster.value(n, "walnut_cursor_measurement_age_seconds") >= 0));
     }
 
     @AfterAll
@@ -125,6 +129,35 @@ class MonitoringTest {
                 double count = cluster.value(leader, "walnut_" + name + "_seconds_count");
                 return count > 0 && count == cluster.value(leader, "walnut_" + name + "_duration_seconds_count");
             });
+        }
+    }
+
+    /** With the shipped rule, but seconds in place of its minutes. {@link AlertRulesTest} checks the thresholds. */
+    @Test
+    @Order(LAST - 2)
+    void alertForAStuckConsumerFiresAndEndsWhenTheCursorMoves(@TempDir Path own) throws Exception {
+        Path rules = Files.writeString(
+                own.resolve("rules.yaml"),
+                Files.readString(Prometheus.RULES).replaceFirst("(stalled_seconds\\) > )600(\\s+for: )1m", "$12$21s"));
+        client.createLog("orders");
+        client.append("orders", RECORD, RECORD, RECORD);
+        client.commitCursor("orders", "stuck", 1);
+        client.commitCursor("orders", "idle", 3);
+        String firing = "ALERTS{alertname='WalnutConsumerStuck', alertstate='firing'}";
+        try (Prometheus prometheus = new Prometheus(
+                own, IntStream.rangeClosed(1, 3).mapToObj(cluster::httpAddress).toList(), rules)) {
+            prometheus.awaitReady();
+            Members.await("the alert fires", () -> !prometheus.query(firing).isEmpty());
+            assertThat(prometheus.get("alerts").findValuesAsText("description"))
+                    .filteredOn(text -> text.contains("has not moved"))
+                    .singleElement()
+                    .asString()
+                    .startsWith("Cursor stuck of log orders has not moved for ");
+            assertThat(prometheus.query("max(walnut_cursor_lag_records{cursor='stuck'})"))
+                    .containsExactly(2.0);
+
+            client.commitCursor("orders", "stuck", 3);
+            Members.await("the alert ends", () -> prometheus.query(firing).isEmpty());
         }
     }
 

@@ -30,6 +30,10 @@ final class Prometheus implements AutoCloseable {
     private final Path output;
 
     Prometheus(Path directory, List<String> targets) throws IOException {
+        this(directory, targets, RULES);
+    }
+
+    Prometheus(Path directory, List<String> targets, Path rules) throws IOException {
         String program = program("prometheus");
         Path config = Files.writeString(
                 directory.resolve("prometheus.yml"), """
@@ -38,7 +42,7 @@ final class Prometheus implements AutoCloseable {
                 scrape_configs:
                   - job_name: walnut
                     static_configs: [{targets: ['%s']}]
-                """.formatted(RULES, String.join("', '", targets)));
+                """.formatted(rules, String.join("', '", targets)));
         address = "127.0.0.1:" + FreePorts.onLoopback(1).getFirst();
         output = directory.resolve("prometheus.log");
         process = new ProcessBuilder(

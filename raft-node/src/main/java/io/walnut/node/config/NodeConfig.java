@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param bindHost address that all ports listen on
  * @param clusterId name of the cluster, the same on all nodes
  * @param peers the first members, or those at which a new node finds its cluster
+ * @param cursorsInMetrics number of cursors whose lag has series of its own
  * @param segmentBytes size of a segment file of the WAL
  * @param openSegments sealed segments that the WAL keeps open
  * @param electionTimeout shortest time without a leader after which a node stands for election
@@ -35,6 +36,7 @@ public record NodeConfig(
         Ports ports,
         ConsoleConfig console,
         RestConfig rest,
+        int cursorsInMetrics,
         KafkaConfig kafka,
         long segmentBytes,
         int openSegments,
@@ -149,6 +151,7 @@ public record NodeConfig(
                         get(values, Settings.HTTP_PORT)),
                 ConsoleConfig.of(values),
                 RestConfig.of(values),
+                get(values, Settings.METRICS_CURSORS),
                 KafkaConfig.of(values),
                 get(values, Settings.SEGMENT_SIZE),
                 get(values, Settings.OPEN_SEGMENTS),

@@ -66,6 +66,11 @@ final class Settings {
             "none",
             RestConfig::parseOrigins,
             "origins, separated by commas, whose web pages may use rest.port");
+    static final Setting<Integer> METRICS_CURSORS = new Setting<>(
+            "metrics.cursors",
+            "1000",
+            integer(0, 10_000),
+            "most cursors and Kafka groups whose lag has series of its own; the worst ones come first");
     static final Setting<Integer> KAFKA_PORT =
             new Setting<>("kafka.port", "0", integer(0, 65_535), "port for Kafka clients, usually 7423; 0 for none");
     static final Setting<Optional<String>> KAFKA_ADDRESS = new Setting<>(
@@ -343,6 +348,7 @@ final class Settings {
             HTTP_HOSTS,
             REST_PORT,
             REST_ORIGINS,
+            METRICS_CURSORS,
             KAFKA_PORT,
             KAFKA_ADDRESS,
             KAFKA_EXTERNAL_PORT,

@@ -175,9 +175,15 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase {
                         .build();
             }
             LogDescription log = logs.describe(CallContexts.current(), request.getName(), consistency);
+            var details = LogMessages.details(log).toBuilder();
+            if (request.getWithLagTimes()) {
+                details.getCursorsBuilderList()
+                        .forEach(cursor -> cursor.setLagMs(
+                                service.lag().lagMs(log.details().info(), cursor.getOffset())));
+            }
             return DescribeLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(log.details().info()))
-                    .setDetails(LogMessages.details(log))
+                    .setDetails(details)
                     .build();
         });
     }

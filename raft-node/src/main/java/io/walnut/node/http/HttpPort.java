@@ -18,7 +18,6 @@ import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpResponseStatus;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpServerCodec;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpUtil;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpVersion;
-import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
 import io.walnut.node.http.api.Api;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.ConnectionGate;
@@ -64,7 +63,8 @@ public final class HttpPort implements AutoCloseable {
     private final ConnectionGate gate;
     private final @Nullable Api api;
     private final Supplier<Health> health;
-    private final PrometheusScrapeHandler metrics;
+    private final NodeMetrics metrics;
+    private final Map<String, String> build;
     private final PortThreads threads;
     private final Channel listener;
 
@@ -96,7 +96,8 @@ public final class HttpPort implements AutoCloseable {
         this.api = api;
         this.gate = new ConnectionGate(access, "HTTP", "http/1.1", 0);
         this.health = health;
-        this.metrics = Scrape.handler(metrics, build);
+        this.metrics = metrics;
+        this.build = build;
         this.threads = new PortThreads("http", 1);
         try {
             listener = threads.listen("HTTP", address, channel -> {
@@ -180,7 +181,7 @@ public final class HttpPort implements AutoCloseable {
             caller.require(Permission.METRICS, "");
             Scrape scrape =
                     new Scrape(request, new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK));
-            metrics.handleRequest(scrape);
+            Scrape.handler(metrics, build, caller).handleRequest(scrape);
             return scrape.response();
         } catch (AccessRefusedException e) {
             if (e.isTemporary()) {

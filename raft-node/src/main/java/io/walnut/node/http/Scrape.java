@@ -11,6 +11,8 @@ import io.prometheus.metrics.exporter.common.PrometheusHttpResponse;
 import io.prometheus.metrics.exporter.common.PrometheusScrapeHandler;
 import io.walnut.node.metrics.Exposition;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.security.Caller;
+import io.walnut.node.security.Permission;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Collections;
@@ -20,8 +22,8 @@ import java.util.Map;
 /** One request for the metrics. Prometheus's library chooses the format and the compression. */
 record Scrape(HttpRequest request, FullHttpResponse response)
         implements PrometheusHttpExchange, PrometheusHttpRequest, PrometheusHttpResponse {
-    static PrometheusScrapeHandler handler(NodeMetrics metrics, Map<String, String> build) {
-        return new PrometheusScrapeHandler(Exposition.of(metrics, build));
+    static PrometheusScrapeHandler handler(NodeMetrics metrics, Map<String, String> build, Caller caller) {
+        return new PrometheusScrapeHandler(Exposition.of(metrics, build, log -> caller.may(Permission.DESCRIBE, log)));
     }
 
     @Override

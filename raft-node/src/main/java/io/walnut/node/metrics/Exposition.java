@@ -22,6 +22,7 @@ import io.walnut.node.metrics.NodeMetrics.Sample;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.DoubleStream;
@@ -38,8 +39,10 @@ public final class Exposition implements MultiCollector {
     private final NodeMetrics metrics;
     private final DropwizardExports dropwizard;
     private final Map<String, String> build;
+    private final Predicate<String> visibleLog;
 
-    private Exposition(NodeMetrics metrics, Map<String, String> build) {
+    private Exposition(NodeMetrics metrics, Map<String, String> build, Predicate<String> visibleLog) {
+        this.visibleLog = visibleLog;
         this.metrics = metrics;
         this.dropwizard = new DropwizardExports(metrics.registry());
         this.build = build;
@@ -51,8 +54,13 @@ public final class Exposition implements MultiCollector {
      * @param build the labels of {@code walnut_build_info}
      */
     public static PrometheusRegistry of(NodeMetrics metrics, Map<String, String> build) {
+        return of(metrics, build, _ -> true);
+    }
+
+    /** Like {@link #of(NodeMetrics, Map)}, for a caller that may see the names of only some logs. */
+    public static PrometheusRegistry of(NodeMetrics metrics, Map<String, String> build, Predicate<String> visibleLog) {
         PrometheusRegistry registry = new PrometheusRegistry();
-        registry.register(new Exposition(metrics, build));
+        registry.register(new Exposition(metrics, build, visibleLog));
         return registry;
     }
 
@@ -61,7 +69,7 @@ public final class Exposition implements MultiCollector {
         List<MetricSnapshot> all = new ArrayList<>();
         dropwizard.collect().forEach(snapshot -> all.add(withHelp(snapshot)));
         metrics.histograms.forEach((metric, histogram) -> all.add(histogram(metric, histogram)));
-        metrics.series.forEach((metric, samples) -> all.add(gauge(metric, samples.get())));
+        metrics.series.forEach((metric, samples) -> all.add(gauge(metric, samples.apply(visibleLog))));
         Labels versions = Labels.of(List.copyOf(build.keySet()), List.copyOf(build.values()));
         all.add(new InfoSnapshot(
                 metadata(Metric.WALNUT_BUILD_INFO), List.of(new InfoSnapshot.InfoDataPointSnapshot(versions))));

@@ -4,6 +4,7 @@ import static io.walnut.node.metrics.Metric.Group.ALARMS;
 import static io.walnut.node.metrics.Metric.Group.APPENDS;
 import static io.walnut.node.metrics.Metric.Group.CLIENTS;
 import static io.walnut.node.metrics.Metric.Group.CLUSTER;
+import static io.walnut.node.metrics.Metric.Group.CURSORS;
 import static io.walnut.node.metrics.Metric.Group.SECURITY;
 import static io.walnut.node.metrics.Metric.Group.STORAGE;
 import static io.walnut.node.metrics.Metric.Group.UNUSED;
@@ -87,6 +88,20 @@ public enum Metric {
 
     WALNUT_READ_RECORDS_TOTAL(CLIENTS, COUNTER, "Records sent to readers and tails."),
     WALNUT_READ_BYTES_TOTAL(CLIENTS, COUNTER, "Bytes sent to readers and tails."),
+    WALNUT_CURSOR_LAG_RECORDS(CURSORS, GAUGE, "Records that the cursor has not passed.", "cursor", "log"),
+    WALNUT_CURSOR_LAG_SECONDS(
+            CURSORS,
+            GAUGE,
+            "Time since the oldest of those records was appended; 0 if there is none.",
+            "cursor",
+            "log"),
+    WALNUT_CURSOR_STALLED_SECONDS(
+            CURSORS,
+            GAUGE,
+            "Time for which the cursor has not moved although there was a record to read.",
+            "cursor",
+            "log"),
+    WALNUT_CURSOR_MEASUREMENT_AGE_SECONDS(CURSORS, GAUGE, "Time since this node measured the lag of cursors."),
     WALNUT_TAILS_OPEN(CLIENTS, GAUGE, "Open tail calls."),
     WALNUT_CONNECTIONS_OPEN(CLIENTS, GAUGE, "Connections to the client port."),
     WALNUT_CONNECTIONS_HELD_BYTES(CLIENTS, GAUGE, "Memory held by waiting requests and unread answers."),
@@ -204,6 +219,7 @@ public enum Metric {
         ALARMS,
         APPENDS,
         CLIENTS,
+        CURSORS,
         SECURITY,
         STORAGE,
         WAL,

@@ -15,7 +15,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /** The values of a node's metrics. {@link Metric} says what each one means. Thread-safe. */
@@ -24,7 +26,7 @@ public final class NodeMetrics {
 
     // Dropwizard has neither buckets nor labels.
     final Map<Metric, DurationHistogram> histograms = new ConcurrentHashMap<>();
-    final Map<Metric, Supplier<List<Sample>>> series = new ConcurrentHashMap<>();
+    final Map<Metric, Function<Predicate<String>, List<Sample>>> series = new ConcurrentHashMap<>();
 
     public final DurationHistogram appendDuration = histogram(Metric.WALNUT_APPEND_DURATION_SECONDS);
 
@@ -117,6 +119,11 @@ public final class NodeMetrics {
 
     /** Registers a gauge with any number of series. */
     public void series(Metric metric, Supplier<List<Sample>> samples) {
+        series.put(metric, _ -> samples.get());
+    }
+
+    /** Registers a gauge whose labels name logs. The function is given a test for the logs that the caller of a scrape may see. */
+    public void seriesOfLogs(Metric metric, Function<Predicate<String>, List<Sample>> samples) {
         series.put(metric, samples);
     }
 

@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.Backlogs;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
@@ -76,6 +77,9 @@ public interface LogReplica {
 
     /** Returns the archived part of a log; none if the log is gone. */
     Extents archived(long logId);
+
+    /** Returns a view of the current index for measuring the lag of cursors. Do not keep it, because a snapshot may replace the index. */
+    Backlogs backlogs();
 
     /** Returns the writer epoch of a log; 0 if the log is gone. */
     long writerEpoch(long logId);

@@ -2,6 +2,7 @@ package io.walnut.node.service;
 
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import java.time.InstantSource;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
@@ -19,6 +20,7 @@ public final class NodeService implements AutoCloseable {
     private final LogCatalog catalog;
     private final CoordinatorOperations coordinators;
     private final CursorOperations cursors;
+    private final LagOperations lag;
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
     private final TailWaiters tails;
@@ -48,6 +50,7 @@ public final class NodeService implements AutoCloseable {
         this.catalog = new LogCatalog(replica, leader, wait, quotas);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
+        this.lag = new LagOperations(replica, calls, InstantSource.system(), config.cursorsInMetrics());
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
         this.transactions = new TransactionOperations(
                 replica, leader, lookup, wait, calls, config.limits().entryBytes());
@@ -75,6 +78,10 @@ public final class NodeService implements AutoCloseable {
 
     public CursorOperations cursors() {
         return cursors;
+    }
+
+    public LagOperations lag() {
+        return lag;
     }
 
     public ProducerOperations producers() {

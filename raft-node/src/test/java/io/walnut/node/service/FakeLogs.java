@@ -9,6 +9,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.StoredBatch;
+import io.walnut.wal.logs.Backlogs;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.CursorState;
@@ -448,6 +449,11 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     @Override
     public LogPolicy policy(long logId) {
         return LogPolicy.NONE;
+    }
+
+    @Override
+    public Backlogs backlogs() {
+        return new Backlogs(new LogIndex());
     }
 
     @Override

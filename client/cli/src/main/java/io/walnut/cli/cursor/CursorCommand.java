@@ -6,11 +6,13 @@ import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.QuietExitException;
 import io.walnut.cli.output.Terminal;
+import io.walnut.client.ConsumerLag;
 import io.walnut.client.CursorInfo;
 import io.walnut.client.CursorMove;
 import io.walnut.client.Walnut;
 import io.walnut.text.Printable;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,7 +35,7 @@ import picocli.CommandLine.Spec;
         description = "Show, set and remove cursors, which are named positions in a log.")
 public final class CursorCommand implements Runnable {
     private static final List<String> COLUMNS =
-            List.of("cursor", "offset", "lag", "moved", "lease_owner", "lease_expires");
+            List.of("cursor", "offset", "lag", "moved", "lease_owner", "lease_expires", "lag_seconds");
 
     @Spec
     CommandSpec spec;
@@ -76,11 +78,14 @@ public final class CursorCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
 
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
-            for (CursorInfo cursor : walnut.cursors(log)) {
+            for (ConsumerLag lag : walnut.lag(log)) {
+                CursorInfo cursor = lag.cursor();
+                Duration time = lag.time();
                 Map<String, @Nullable Object> row = row(cursor.name(), cursor.offset(), cursor.lag());
                 row.put("moved", Objects.toString(cursor.moved(), null));
                 row.put("lease_owner", cursor.leaseOwner());
                 row.put("lease_expires", Objects.toString(cursor.leaseExpires(), null));
+                row.put("lag_seconds", time == null ? null : time.toSeconds());
                 rows.add(row);
             }
             client.output.print(terminal, COLUMNS, rows);

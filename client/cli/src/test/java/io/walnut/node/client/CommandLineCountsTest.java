@@ -7,10 +7,12 @@ import io.walnut.cli.WalnutCli;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
+import io.walnut.node.raft.LoopbackCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
+import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,6 +58,21 @@ class CommandLineCountsTest extends WithNode {
         String input = "a\n" + "x".repeat(2 << 20) + "\n" + "x".repeat(65 << 20) + "\n";
 
         assertThat(run(ExitCode.USAGE, input, "append --create two")).contains("line 2 has " + (2 << 20) + " bytes");
+    }
+
+    @Test
+    void theLagInTimeIsTheAgeOfTheOldestUnreadRecord() {
+        long beganMs = System.currentTimeMillis();
+        run(ExitCode.OK, "a\n", "append --create aging");
+        walnut.commitCursor("aging", "behind", 0);
+        walnut.commitCursor("aging", "done", 1);
+
+        LoopbackCluster.await(
+                "the record is a second old",
+                () -> run(ExitCode.OK, "", "cursor ls aging --output jsonl")
+                        .matches("(?s).*\"lag_seconds\":[1-9]\\d*}.*\"lag_seconds\":0}\\s*"));
+        assertThat(walnut.lag("aging").getFirst().time())
+                .isBetween(Duration.ofSeconds(1), Duration.ofMillis(System.currentTimeMillis() - beganMs));
     }
 
     @Test

@@ -17,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalDouble;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
@@ -94,6 +95,10 @@ public final class KafkaCluster implements AutoCloseable {
 
     /** Returns the value of a metric without labels. */
     public double metric(int n, String name) {
+        return findMetric(n, name).orElseThrow();
+    }
+
+    public OptionalDouble findMetric(int n, String name) {
         try (InputStream page = URI.create("http://127.0.0.1:" + port(n, "http") + "/metrics")
                 .toURL()
                 .openStream()) {
@@ -101,8 +106,7 @@ public final class KafkaCluster implements AutoCloseable {
                     .lines()
                     .filter(line -> line.startsWith(name + " "))
                     .mapToDouble(line -> Double.parseDouble(line.substring(name.length())))
-                    .findFirst()
-                    .orElseThrow();
+                    .findFirst();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -69,7 +69,7 @@ public final class Api {
         return new Api(
                 Stream.concat(
                                 new ClusterRoutes(config, cluster, poll).all(),
-                                new LogRoutes(service.logs(), service.reads()).all())
+                                new LogRoutes(service.logs(), service.reads(), service.lag()).all())
                         .toList(),
                 Origins.of(config, cluster),
                 console.shows() == ConsoleConfig.Shows.ALL,

@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.http.api.Route.Call;
+import io.walnut.node.lag.LagMonitor;
+import io.walnut.node.lag.LagReading;
 import io.walnut.node.service.Consistency;
+import io.walnut.node.service.LagOperations;
 import io.walnut.node.service.LogDescription;
 import io.walnut.node.service.LogOperations;
 import io.walnut.node.service.ReadOperations;
@@ -14,10 +17,11 @@ import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Stream;
 
 /** The routes about logs. They answer from what this node has applied, and therefore need no leader. */
-record LogRoutes(LogOperations logs, ReadOperations reads) {
+record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
     private static final int MOST_CURSORS = 200;
     private static final int MOST_RECORDS = 500;
     private static final int DEFAULT_LIMIT = 100;
@@ -29,6 +33,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads) {
         return Stream.of(
                 new Route("logs", Rule.SOME_LOG, List.of("prefix", "contains", "after", "limit"), this::list),
                 new Route("log", Rule.DESCRIBE_LOG, List.of("log"), this::describe),
+                new Route("cursors", Rule.SOME_LOG, List.of("contains", "limit"), this::cursors),
                 new Route("records", Rule.READ_LOG, List.of("log", "from", "last", "limit"), this::records));
     }
 
@@ -70,7 +75,31 @@ record LogRoutes(LogOperations logs, ReadOperations reads) {
                         .put("name", cursor.name())
                         .put("offset", cursor.state().offset())
                         .put("lag", cursor.lag())
+                        .put("lag_ms", lag.lagMs(details.info(), cursor.state().offset()))
                         .put("moved_ms", cursor.state().movedMs()));
+        markIfStale(answer);
+    }
+
+    private void cursors(Call call, ObjectNode answer) throws ApiException, ServiceException {
+        long limit = call.query().number("limit", 1, LagMonitor.MIN_REPORTED, DEFAULT_LIMIT);
+        String wanted = call.query().text("contains").toLowerCase(Locale.ROOT);
+        ArrayNode cursors = answer.putArray("cursors");
+        lag.report(call.context()).ifPresent(report -> {
+            List<LagReading> found = report.worst().stream()
+                    .filter(reading -> reading.cursor().toLowerCase(Locale.ROOT).contains(wanted)
+                            || reading.log().toLowerCase(Locale.ROOT).contains(wanted))
+                    .toList();
+            answer.put("measured_ms", report.measuredMs()).put("complete", report.complete() && found.size() <= limit);
+            found.stream()
+                    .limit(limit)
+                    .forEach(reading -> cursors.addObject()
+                            .put("log", reading.log())
+                            .put("name", reading.cursor())
+                            .put("offset", reading.offset())
+                            .put("lag", reading.records())
+                            .put("lag_ms", reading.lagMs())
+                            .put("stalled_ms", reading.stalledMs()));
+        });
         markIfStale(answer);
     }
 

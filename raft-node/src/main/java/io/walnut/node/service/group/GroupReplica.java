@@ -11,6 +11,7 @@ import io.walnut.node.service.LogReplica;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.Backlogs;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogIndex;
@@ -202,6 +203,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     @Override
     public Extents archived(long logId) {
         return pages.index().archive().extents(logId);
+    }
+
+    @Override
+    public Backlogs backlogs() {
+        return new Backlogs(pages.index());
     }
 
     @Override

@@ -21,10 +21,14 @@ let open = null;
 const fresh = name => ({name, id: undefined, following: true, records: [], from: 0, next: 0});
 const hasKey = record => (record.key ?? record.key_base64) !== undefined;
 
-export async function refreshLogs(session, name) {
-  const reason = !session.shows_logs
+export function whyNoLogs(session) {
+  return !session.shows_logs
     ? ['This node does not show logs at its HTTP port. To show them and their records, set ', h('code', {}, 'http.console: all'), '.']
     : !session.may.logs && 'You have no permission on any log. An operator grants permissions in the access file.';
+}
+
+export async function refreshLogs(session, name) {
+  const reason = whyNoLogs(session);
   $('logs-note').hidden = !reason;
   $('logs-panes').hidden = Boolean(reason);
   show($('logs-note'), reason);
@@ -103,7 +107,8 @@ function details(log) {
     log.cursor_count > 0 && h('details', {class: 'cursors'},
       h('summary', {}, count(log.cursor_count, 'cursor')),
       h('ul', {}, log.cursors.map(cursor => h('li', {},
-        h('span', {class: 'data'}, visible(cursor.name)), ` at ${number(cursor.offset)}, ${number(cursor.lag)} behind`)))),
+        h('span', {class: 'data'}, visible(cursor.name)), ` at ${number(cursor.offset)}, ${number(cursor.lag)} behind`,
+        cursor.lag > 0 && ` (${span(cursor.lag_ms)})`)))),
   ];
 }
 

@@ -2,6 +2,7 @@
 
 import {get, token} from './api.js';
 import {failure, showBanner, verdict} from './banner.js';
+import {refreshConsumers} from './consumers.js';
 import {$, show} from './dom.js';
 import {leaveExplain, refreshExplain} from './explain.js';
 import {sentence, shortId} from './format.js';
@@ -12,7 +13,7 @@ import {showSegments} from './segments.js';
 
 const EVERY_MS = 1000;
 const SESSION_EVERY_MS = 10_000;
-const VIEWS = ['overview', 'logs', 'explain'];
+const VIEWS = ['overview', 'logs', 'consumers', 'explain'];
 const THEMES = ['system', 'light', 'dark'];
 
 const history = new History();
@@ -104,6 +105,7 @@ async function refreshView() {
   viewIsBusy = true;
   try {
     if (view === 'logs') await refreshLogs(session, name);
+    else if (view === 'consumers') await refreshConsumers(session);
     else if (view === 'explain') refreshExplain(history.cluster);
     else showSegments(session.may.admin ? await get('segments') : {error: true, message: 'needs the role admin'});
   } finally {

@@ -46,6 +46,7 @@ class ApiPermissionsTest {
             log?log=own/a             401 403 403 200 200 403 200
             log?log=theirs            401 403 403 403 403 403 200
             log?log=missing           401 403 403 403 403 403 404
+            cursors                   401 403 403 200 200 403 200
             records?log=own/a         401 403 403 403 200 403 200
             records?log=theirs        401 403 403 403 403 403 200
             """.lines().toList();
@@ -58,6 +59,8 @@ class ApiPermissionsTest {
         cluster = new SecureCluster(directory, 1, """
                 rights:
                   - {who: "client:scraper", verbs: [metrics]}
+                  - {who: "client:tenant", verbs: [metrics]}
+                  - {who: "client:tenant", logs: zoo, verbs: [describe]}
                   - {who: "client:writer", logs: "own/*", verbs: [append]}
                   - {who: "client:reader", logs: ["own/*", zoo], verbs: [read]}
                 tokens: [{who: "client:reader", sha256: "%s"}]
@@ -70,6 +73,7 @@ class ApiPermissionsTest {
             for (String log : List.of("theirs", "own/a", "own/b", "zoo", "zoo2")) {
                 admin.createLog(log);
                 admin.append(log, Record.of(log.getBytes(UTF_8)));
+                admin.commitCursor(log, "reader-of-" + log, 0);
             }
         }
     }
@@ -128,6 +132,38 @@ class ApiPermissionsTest {
                 () -> get("admin:root", "explain/disk", "").body().contains("log 'theirs' keeps"));
         assertThat(get("client:reader", "explain/disk", "").body()).doesNotContain("theirs");
         assertThat(get("client:reader", "cluster", "").body()).doesNotContain("theirs");
+    }
+
+    @Test
+    void lagNamesOnlyTheLogsThatTheCallerMayDescribe() throws Exception {
+        LoopbackCluster.await(
+                "all cursors are measured",
+                () -> get("admin:root", "cursors", "").ok().get("cursors").size() == 5);
+
+        assertThat(get("client:reader", "cursors", "").ok().findValuesAsText("log"))
+                .containsExactlyInAnyOrder("own/a", "own/b", "zoo");
+        assertThat(get("client:reader", "cursors?contains=OF-ZOO", "").ok().findValuesAsText("log"))
+                .containsExactly("zoo");
+        assertThat(get("client:reader", "cursors?limit=2", "")
+                        .ok()
+                        .get("complete")
+                        .asBoolean())
+                .isFalse();
+        assertThat(scrapedLag("client:scraper")).containsExactly("{cursor='',log=''} 1.0");
+        assertThat(scrapedLag("client:tenant"))
+                .containsExactly("{cursor='',log=''} 1.0", "{cursor='reader-of-zoo',log='zoo'} 1.0");
+        assertThat(scrapedLag("admin:root")).hasSize(6).contains("{cursor='',log=''} 0.0");
+    }
+
+    private static List<String> scrapedLag(String who) throws Exception {
+        String metric = "walnut_cursor_lag_records";
+        Path identity = IDENTITIES.containsKey(who) ? IDENTITIES.get(who) : cluster.issue(who);
+        return Reply.of(cluster.socket(identity, "http"), "GET /metrics", "")
+                .body()
+                .lines()
+                .filter(line -> line.startsWith(metric))
+                .map(line -> line.substring(metric.length()).replace('"', '\''))
+                .toList();
     }
 
     @Test

@@ -85,6 +85,8 @@ class ConsoleBrowserTest {
                     IntStream.range(0, 100)
                             .mapToObj(i -> Record.of(("number " + i).getBytes(UTF_8)))
                             .toArray(Record[]::new));
+            walnut.commitCursor("numbers", "mailer", 58);
+            walnut.commitCursor("numbers", "billing", 100);
             walnut.createLog("awkward");
             walnut.append(
                     "awkward",

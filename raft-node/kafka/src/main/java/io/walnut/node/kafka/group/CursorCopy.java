@@ -5,6 +5,7 @@ import com.google.common.hash.Hashing;
 import com.google.common.util.concurrent.RateLimiter;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.lag.ExternalCursor;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.Command;
@@ -15,11 +16,14 @@ import io.walnut.wal.logs.LogName;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestGroup;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopics;
@@ -59,16 +63,24 @@ final class CursorCopy {
     /** Half of the cursors that a log can have, so that short-lived groups cannot lock Walnut's own consumers out. */
     private static final int MAX_CURSORS = 500;
 
+    /** The heap of an entry of {@link #withoutCursor}, without its names. */
+    private static final int ENTRY_BYTES = 250;
+
     private final NodeService service;
     private final Topics topics;
     private final CoordinatorLifetime lifetime;
+    private final GroupHeap heap;
     private final int movesPerEntry;
     private final RateLimiter warnings = RateLimiter.create(1.0 / 600);
 
     /** Guarded by this. The oldest change comes first. */
     private final LinkedHashSet<OffsetCommitKey> changed = new LinkedHashSet<>();
 
-    CursorCopy(NodeService service, Topics topics, CoordinatorLifetime lifetime, int entryBytes) {
+    /** The offsets for which there was no room for a cursor. Their lag is measured all the same. */
+    private final Map<OffsetCommitKey, ExternalCursor> withoutCursor = new ConcurrentHashMap<>();
+
+    CursorCopy(NodeService service, Topics topics, CoordinatorLifetime lifetime, GroupHeap heap, int entryBytes) {
+        this.heap = heap;
         this.service = service;
         this.topics = topics;
         this.lifetime = lifetime;
@@ -108,6 +120,31 @@ final class CursorCopy {
         }
     }
 
+    Collection<ExternalCursor> withoutCursor() {
+        return Collections.unmodifiableCollection(withoutCursor.values());
+    }
+
+    private void keepWithoutCursor(OffsetCommitKey key, CursorMove move) {
+        ExternalCursor before = withoutCursor.get(key);
+        if (before == null) {
+            heap.add(heapBytes(key));
+        }
+        // The first offset may have been loaded from the log, and be of any age.
+        long movedMs =
+                before == null ? 0 : before.offset() == move.offset() ? before.movedMs() : System.currentTimeMillis();
+        withoutCursor.put(key, new ExternalCursor(move.logId(), move.cursor(), move.offset(), movedMs));
+    }
+
+    private void forget(OffsetCommitKey key) {
+        if (withoutCursor.remove(key) != null) {
+            heap.add(-heapBytes(key));
+        }
+    }
+
+    private static long heapBytes(OffsetCommitKey key) {
+        return ENTRY_BYTES + 2L * key.group().length() + key.topic().length();
+    }
+
     /** Copies the offsets that have changed. Blocks. */
     void copy(GroupCoordinator coordinator) throws ServiceException {
         for (List<OffsetCommitKey> keys : Lists.partition(takeChanged(), movesPerEntry)) {
@@ -130,9 +167,10 @@ final class CursorCopy {
         List<OffsetQuery> queries = new ArrayList<>();
         for (OffsetCommitKey key : keys) {
             topics.find(key.topic())
-                    .ifPresent(topic -> service.catalog()
+                    .flatMap(topic -> service.catalog()
                             .find(topic.logName(key.partition()))
-                            .ifPresent(log -> queries.add(new OffsetQuery(key, log, fetch(coordinator, topic, key)))));
+                            .map(log -> new OffsetQuery(key, log, fetch(coordinator, topic, key))))
+                    .ifPresentOrElse(queries::add, () -> forget(key));
         }
         Map<OffsetCommitKey, CursorMove> moves = new HashMap<>();
         Map<String, Map<String, CursorState>> cursorsByLog = new HashMap<>();
@@ -153,9 +191,13 @@ final class CursorCopy {
                     ? cursor.offset() != target
                     : offset >= 0
                             && cursors.size() + addedByLog.merge(query.log.name(), 1, Integer::sum) <= MAX_CURSORS;
+            var move = new CursorMove(query.log.id(), name, Command.ANY_OFFSET, target, Command.NO_EPOCH);
             if (needed) {
-                moves.put(
-                        query.key, new CursorMove(query.log.id(), name, Command.ANY_OFFSET, target, Command.NO_EPOCH));
+                moves.put(query.key, move);
+            } else if (cursor == null && offset >= 0) {
+                keepWithoutCursor(query.key, move);
+            } else {
+                forget(query.key);
             }
         }
         return moves;
@@ -176,6 +218,7 @@ final class CursorCopy {
     private void apply(Map<OffsetCommitKey, CursorMove> moves) {
         try {
             Object _ = lifetime.await(service.coordinators().moveCursors(List.copyOf(moves.values())));
+            moves.keySet().forEach(this::forget);
         } catch (ServiceException e) {
             if (e.isRetryable()) {
                 synchronized (this) {
@@ -187,11 +230,22 @@ final class CursorCopy {
                         Lists.partition(List.copyOf(moves.keySet()), Math.ceilDiv(moves.size(), 2))) {
                     apply(half.stream().collect(Collectors.toMap(key -> key, moves::get)));
                 }
-            } else if (e.code() != ServiceException.Code.LOG_NOT_FOUND && warnings.tryAcquire()) {
-                LOG.warn(
-                        "cannot copy the offset of a consumer group to its cursor; the group is not affected: {}",
-                        e.getMessage());
+            } else {
+                moves.forEach((key, move) -> refused(key, move, e));
             }
+        }
+    }
+
+    private void refused(OffsetCommitKey key, CursorMove move, ServiceException e) {
+        if (e.code() == ServiceException.Code.HEAP_FULL && move.offset() != Command.NO_CURSOR) {
+            keepWithoutCursor(key, move);
+        } else {
+            forget(key);
+        }
+        if (e.code() != ServiceException.Code.LOG_NOT_FOUND && warnings.tryAcquire()) {
+            LOG.warn(
+                    "cannot copy the offset of a consumer group to its cursor; the group is not affected: {}",
+                    e.getMessage());
         }
     }
 }

@@ -4,12 +4,14 @@ import com.yammer.metrics.core.MetricsRegistry;
 import io.walnut.node.kafka.admin.DynamicConfigs;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.lag.ExternalCursor;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.CoordinatorLog;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.record.MalformedRecordException;
+import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -70,7 +72,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.lifetime = lifetime;
         this.heap = heap;
         this.pending = new PendingOffsets(log, heap);
-        this.cursors = new CursorCopy(service, topics, lifetime, log.maxBatchBytes());
+        this.cursors = new CursorCopy(service, topics, lifetime, heap, log.maxBatchBytes());
         this.loader = new GroupLogLoader(log, topics, pending, this::loaded);
         this.writer = new GroupLogWriter(log, heap, pending, this::committed, lifetime::end);
         this.kafka = start(loader, writer, new DynamicConfigs(service.catalog()), metrics);
@@ -207,6 +209,10 @@ final class EmbeddedCoordinator implements AutoCloseable {
         heap.admitGrowth(bytes);
         heap.add(bytes);
         return lifetime.await(request.apply(kafka).whenComplete((_, _) -> heap.add(-bytes)), source.cancelled());
+    }
+
+    Collection<ExternalCursor> offsetsWithoutCursor() {
+        return cursors.withoutCursor();
     }
 
     int maxBatchBytes() {

@@ -7,15 +7,21 @@ import io.walnut.node.kafka.broker.Brokers;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.kafka.transaction.DelayedRequestGuard;
 import io.walnut.node.kafka.wire.Apis;
+import io.walnut.node.lag.ExternalCursor;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.CallContext;
 import io.walnut.node.service.CoordinatorLog;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.cluster.ClusterOperations;
+import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.record.MalformedRecordException;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.errors.CoordinatorNotAvailableException;
 import org.apache.kafka.common.errors.NotCoordinatorException;
@@ -25,7 +31,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs a group coordinator while this node leads. The first request of a term starts it, so a cluster without consumer groups has
- * neither its log nor its threads. Thread-safe.
+ * neither its log nor its threads. If the log exists, it also starts without a request: otherwise, the cursors of groups whose consumers
+ * are dead could stay out of date, and would never expire. Thread-safe.
  */
 public final class Groups implements AutoCloseable {
     /** The log that holds groups and offsets. */
@@ -33,6 +40,11 @@ public final class Groups implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(Groups.class);
     private static final Duration WAIT_FOR_LOAD = Duration.ofSeconds(5);
+    private static final Duration RESUME_CHECK = Duration.ofSeconds(2);
+
+    /** After a failure, the coordinator is started without a request only once in this many checks. */
+    private static final int CHECKS_PER_RESUME = 30;
+
     private static final long RESTART_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** Groups may take this fraction of {@code limits.heap-percent}, in addition to it. */
@@ -44,6 +56,13 @@ public final class Groups implements AutoCloseable {
     private final NodeMetrics metrics;
     private final long heapLimitBytes;
     private final RateLimiter warnings = RateLimiter.create(1.0 / 60);
+
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofVirtual().name("group-resume").factory());
+
+    // Used only by the timer.
+    private long checkedTerm;
+    private long checksInTerm;
 
     // Guarded by this.
     private @Nullable CoordinatorRun current;
@@ -60,6 +79,29 @@ public final class Groups implements AutoCloseable {
                 Runtime.getRuntime().maxMemory() / 100 * config.heap().percent() / HEAP_DIVISOR;
         metrics.kafkaGroupsHeapBytes.set(this::heapBytes);
         metrics.kafkaGroupsHeapLimitBytes.set(heapLimitBytes);
+        service.lag().monitor().include(this::offsetsWithoutCursor);
+        new PeriodicTask("start the group coordinator", this::resume).schedule(timer, RESUME_CHECK, RESUME_CHECK);
+    }
+
+    /** Skips the first checks of a term, so that loading the groups does not compete with the clients that return after an election. */
+    private void resume() {
+        ClusterOperations.TermStatus status = cluster.termStatus();
+        checksInTerm = status.leading() && status.term() == checkedTerm ? checksInTerm + 1 : 0;
+        checkedTerm = status.term();
+        if (checksInTerm % CHECKS_PER_RESUME == 2
+                && service.catalog().find(LOG_NAME).isPresent()) {
+            try {
+                CoordinatorRun _ = currentRun();
+            } catch (NotCoordinatorException | CoordinatorNotAvailableException e) {
+                LOG.debug("the group coordinator does not start now: {}", e.getMessage());
+            }
+        }
+    }
+
+    private synchronized Collection<ExternalCursor> offsetsWithoutCursor() {
+        return current != null && current.loaded.isDone()
+                ? current.loaded.join().offsetsWithoutCursor()
+                : List.of();
     }
 
     public void addTo(Apis apis, Brokers brokers, DelayedRequestGuard guard) {
@@ -113,6 +155,7 @@ public final class Groups implements AutoCloseable {
     /** Stops the coordinator, and waits for its threads. */
     @Override
     public void close() {
+        timer.shutdown();
         CoordinatorRun run;
         synchronized (this) {
             closed = true;

@@ -13,6 +13,8 @@ import static io.walnut.node.kafka.group.GroupRequests.readCommitted;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.client.CursorMove;
+import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import java.nio.charset.StandardCharsets;
@@ -21,6 +23,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.GroupListing;
@@ -150,6 +153,42 @@ class GroupFailoverTest {
                                         .contains("unseen"));
             }
         });
+    }
+
+    @Test
+    void nextLeaderReportsTheLagOfDeadGroupsWithoutARequestAndBeyondTheLimitOfCursors() throws Exception {
+        TopicPartition partition = createTopic(admin, "lagging", 1);
+        String log = "lagging/0";
+        for (int i = 0; i < 5; i++) {
+            cluster.walnut().append(log, Record.of(new byte[1]));
+        }
+        commit(admin, "copied", partition, 3);
+        await(
+                "the offset is copied",
+                () -> cluster.walnut().cursor(log, "kafka/copied").isPresent());
+        cluster.walnut()
+                .appendAll(
+                        List.of(),
+                        IntStream.range(1, 500)
+                                .mapToObj(i -> CursorMove.of(log, "other-" + i, -1, 5))
+                                .toArray(CursorMove[]::new));
+        commit(admin, "without \"room\"", partition, 1);
+        // As if the leader had died between a commit and its copy.
+        cluster.walnut().commitCursor(log, "kafka/copied", 0);
+
+        replaceLeader();
+
+        await("both groups have their lag", () -> lagOf("copied") == 2 && lagOf("without \"room\"") == 4);
+        assertThat(cluster.walnut().cursors(log)).hasSize(500);
+        get(admin.deleteConsumerGroups(List.of("copied", "without \"room\"")).all());
+        await("deleted groups have no series", () -> lagOf("copied") == -1 && lagOf("without \"room\"") == -1);
+    }
+
+    private static double lagOf(String group) {
+        return cluster.findMetric(
+                        cluster.leader(),
+                        "walnut_cursor_lag_records{cursor=\"" + CursorCopy.cursorName(group) + "\",log=\"lagging/0\"}")
+                .orElse(-1);
     }
 
     @Test

@@ -1,0 +1,61 @@
+package io.walnut.node.lag;
+
+import java.util.Comparator;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/** Keeps the worst cursors of each {@link LagMeasure}, in memory that does not depend on the number of cursors. Not thread-safe. */
+final class LagRanking {
+    private final int size;
+    private final List<TreeSet<LagReading>> rankings = Stream.of(LagMeasure.values())
+            .map(measure -> new TreeSet<>(worstFirst(measure)))
+            .toList();
+    private long count;
+
+    /** @param size the number of cursors to keep for each measure */
+    LagRanking(int size) {
+        this.size = size;
+    }
+
+    /** Names decide between equal values, so that the series of cursors without lag do not come and go. */
+    private static Comparator<LagReading> worstFirst(LagMeasure measure) {
+        return Comparator.comparingDouble(measure::of)
+                .reversed()
+                .thenComparing(LagReading::log)
+                .thenComparing(LagReading::cursor);
+    }
+
+    void add(LagReading reading) {
+        count++;
+        for (TreeSet<LagReading> ranking : rankings) {
+            if (ranking.size() < size) {
+                ranking.add(reading);
+            } else if (ranking.comparator().compare(reading, ranking.last()) < 0 && ranking.add(reading)) {
+                ranking.pollLast();
+            }
+        }
+    }
+
+    /** Returns the number of cursors that were added. */
+    long count() {
+        return count;
+    }
+
+    /** Returns the worst cursor of each measure, then the second worst of each, and so on. Lists each name once. */
+    List<LagReading> worst() {
+        Map<String, LagReading> merged = new LinkedHashMap<>();
+        List<Iterator<LagReading>> rest =
+                rankings.stream().map(TreeSet::iterator).toList();
+        while (rest.stream().anyMatch(Iterator::hasNext)) {
+            rest.stream()
+                    .filter(Iterator::hasNext)
+                    .map(Iterator::next)
+                    .forEach(reading -> merged.putIfAbsent(reading.key(), reading));
+        }
+        return List.copyOf(merged.values());
+    }
+}

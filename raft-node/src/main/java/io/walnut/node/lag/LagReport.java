@@ -1,0 +1,42 @@
+package io.walnut.node.lag;
+
+import io.walnut.node.metrics.NodeMetrics.Sample;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * The result of one measurement of all cursors.
+ *
+ * @param measuredMs when the measurement began
+ * @param complete whether {@code worst} has all cursors
+ * @param worst the worst cursors first, taken in turns by stalled time, by lag in time, and by lag in records
+ */
+public record LagReport(long measuredMs, boolean complete, List<LagReading> worst) {
+    public LagReport {
+        worst = List.copyOf(worst);
+    }
+
+    /** Returns the part of this report that is about some logs. */
+    public LagReport showingOnly(Predicate<String> visibleLog) {
+        return new LagReport(
+                measuredMs,
+                complete,
+                worst.stream().filter(reading -> visibleLog.test(reading.log())).toList());
+    }
+
+    /** Returns a series for each of the first {@code limit} cursors whose log is visible, and one without names for the worst of all others. */
+    List<Sample> series(LagMeasure measure, int limit, Predicate<String> visibleLog) {
+        List<Sample> series = new ArrayList<>();
+        double worstOfOthers = 0;
+        for (LagReading reading : worst) {
+            if (series.size() < limit && visibleLog.test(reading.log())) {
+                series.add(Sample.of(measure.of(reading), reading.cursor(), reading.log()));
+            } else {
+                worstOfOthers = Math.max(worstOfOthers, measure.of(reading));
+            }
+        }
+        series.add(Sample.of(worstOfOthers, "", ""));
+        return series;
+    }
+}

@@ -1,0 +1,5 @@
+/** Tests of the measurement of lag. */
+@NullMarked
+package io.walnut.node.lag;
+
+import org.jspecify.annotations.NullMarked;
