@@ -56,15 +56,15 @@ public record ExtentTable(List<Row> rows) {
         return new ExtentTable(rows);
     }
 
-    /** Verifies a whole extent, and returns its blocks. */
-    public static List<ArchiveBlock> blocks(Extent extent, ByteBuffer bytes) throws DamagedPackException {
+    /** Verifies and returns those blocks of a whole extent that end after an offset. */
+    public static List<ArchiveBlock> blocks(Extent extent, ByteBuffer bytes, long offset) throws DamagedPackException {
         if (bytes.remaining() != extent.length()) {
             throw new DamagedPackException("found " + bytes.remaining() + " bytes at byte " + extent.position()
                     + " of pack " + extent.pack().fileName() + ", expected " + extent.length());
         }
         ByteBuffer source = bytes.slice();
         List<ArchiveBlock> blocks = new ArrayList<>();
-        for (Row row : decode(extent, source.slice(0, extent.tableBytes())).rows) {
+        for (Row row : decode(extent, source.slice(0, extent.tableBytes())).from(offset)) {
             blocks.add(ArchiveBlock.decode(extent, row, source.slice(row.position - extent.position(), row.length)));
         }
         return blocks;

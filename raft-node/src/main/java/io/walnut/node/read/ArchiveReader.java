@@ -8,12 +8,14 @@ import io.walnut.wal.logs.ArchiveIndex;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and searches archived batches, a verified block at a time. Thread-safe. */
@@ -24,10 +26,16 @@ public final class ArchiveReader implements AutoCloseable {
     /** The number of blocks and tables that are requested ahead of a reader. */
     private static final int READ_AHEAD = 8;
 
-    private final @Nullable RangeCache cache;
+    /** Tables get this part of the cache. */
+    private static final int TABLES_DIVISOR = 8;
+
+    private final @Nullable Caches caches;
+
+    /** Separate, because a block that waits for its reader must not evict the table through which that reader finds it. */
+    private record Caches(RangeCache tables, RangeCache blocks) {}
 
     private ArchiveReader() {
-        this.cache = null;
+        this.caches = null;
     }
 
     /** Creates a reader for a tool. */
@@ -37,7 +45,9 @@ public final class ArchiveReader implements AutoCloseable {
 
     /** The caller still owns the store. The timeout is for each request. */
     public ArchiveReader(ObjectStore store, long cacheBytes, Duration timeout) {
-        this.cache = new RangeCache(store, cacheBytes, timeout);
+        long tableBytes = cacheBytes / TABLES_DIVISOR;
+        this.caches = new Caches(
+                new RangeCache(store, tableBytes, timeout), new RangeCache(store, cacheBytes - tableBytes, timeout));
     }
 
     /**
@@ -65,7 +75,8 @@ public final class ArchiveReader implements AutoCloseable {
         for (Iterator<Extent> next = extents.overlapping(offset, aheadOffset).iterator();
                 left > 0 && next.hasNext(); ) {
             Extent extent = next.next();
-            if (cache().prefetch(
+            if (caches().tables
+                            .prefetch(
                                     range(index, extent, extent.position(), extent.tableBytes()),
                                     bytes -> ExtentTable.decode(extent, bytes))
                     instanceof ExtentTable table) {
@@ -73,7 +84,8 @@ public final class ArchiveReader implements AutoCloseable {
                     if (row.batches().fromOffset() >= aheadOffset || left-- == 0) {
                         return;
                     }
-                    Object _ = cache().prefetch(
+                    Object _ = caches().blocks
+                            .prefetch(
                                     range(index, extent, row.position(), row.length()),
                                     bytes -> ArchiveBlock.decode(extent, row, bytes));
                 }
@@ -139,7 +151,8 @@ public final class ArchiveReader implements AutoCloseable {
 
     private @Nullable ExtentTable table(ArchiveIndex index, Extent extent, @Nullable Duration patience)
             throws ArchiveUnavailableException {
-        return (ExtentTable) cache().get(
+        return (ExtentTable) caches().tables
+                .get(
                         range(index, extent, extent.position(), extent.tableBytes()),
                         bytes -> ExtentTable.decode(extent, bytes),
                         patience);
@@ -148,7 +161,8 @@ public final class ArchiveReader implements AutoCloseable {
     private @Nullable ArchiveBlock block(
             ArchiveIndex index, Extent extent, ExtentTable.Row row, @Nullable Duration patience)
             throws ArchiveUnavailableException {
-        return (ArchiveBlock) cache().get(
+        return (ArchiveBlock) caches().blocks
+                .get(
                         range(index, extent, row.position(), row.length()),
                         bytes -> ArchiveBlock.decode(extent, row, bytes),
                         patience);
@@ -165,34 +179,34 @@ public final class ArchiveReader implements AutoCloseable {
                 length);
     }
 
-    private RangeCache cache() throws ArchiveUnavailableException {
-        if (cache == null) {
+    private Caches caches() throws ArchiveUnavailableException {
+        if (caches == null) {
             throw new ArchiveUnavailableException(
                     "tier.location is not set on this node; give it the same value on every member", null);
         }
-        return cache;
+        return caches;
+    }
+
+    private List<RangeCache> allCaches() {
+        return caches == null ? List.of() : List.of(caches.tables, caches.blocks);
     }
 
     /** Returns the last failure of a read for as long as it persists. Repeats that request once in each pause, without waiting for it. */
     public Optional<IOException> recheck(ArchiveIndex index, Duration pause) {
-        return cache == null
-                ? Optional.empty()
-                : cache.recheck(
-                        pack -> index.pack(pack.id())
-                                .filter(usage -> !usage.isUnused())
-                                .isPresent(),
-                        pause);
+        Predicate<Pack> needed =
+                pack -> index.pack(pack.id()).filter(usage -> !usage.isUnused()).isPresent();
+        return allCaches().stream()
+                .flatMap(cache -> cache.recheck(needed, pause).stream())
+                .findFirst();
     }
 
     /** Returns the number of bytes that this reader has downloaded. */
     public long fetchedBytes() {
-        return cache == null ? 0 : cache.fetchedBytes.sum();
+        return allCaches().stream().mapToLong(cache -> cache.fetchedBytes.sum()).sum();
     }
 
     @Override
     public void close() {
-        if (cache != null) {
-            cache.close();
-        }
+        allCaches().forEach(RangeCache::close);
     }
 }

@@ -2,11 +2,13 @@ package io.walnut.node.tier;
 
 import io.walnut.node.pack.ExtentWriter;
 import io.walnut.node.pack.PackWriter;
+import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.concurrent.CompletionException;
 
 /** Names, uploads, verifies and commits packs. For one thread, because committing a pack bars all earlier names. */
 final class PackPublisher {
@@ -15,6 +17,7 @@ final class PackPublisher {
     private final TierMember member;
     private final PackStore store;
     private final int maxExtents;
+    private boolean lastCommitFailed;
 
     /** Begins at random, so that names differ even if a term recurs after all disks were set back to a snapshot of their volumes. */
     private long lastNumber = new SecureRandom().nextLong(1L << 62);
@@ -38,10 +41,20 @@ final class PackPublisher {
     /** After a failure, the object stays in the store, because the command may still be committed. {@link PackSweeper} decides. */
     void publish(TierMember.Round round, List<ExtentWriter> extents) throws IOException {
         if (!extents.isEmpty()) {
+            if (lastCommitFailed) {
+                // While the group cannot commit, each upload would become a stray pack that cannot be deleted either.
+                member.commit(new Command.SweepPacks(round.nowMs(), Long.MAX_VALUE, nextId(round)));
+                lastCommitFailed = false;
+            }
             PackWriter.Encoded encoded = PackWriter.encode(nextId(round), round.history(), extents);
             store.put(encoded.command().pack(), encoded.bytes());
             store.verify(encoded.command().pack());
-            member.commit(encoded.command());
+            try {
+                member.commit(encoded.command());
+            } catch (CompletionException e) {
+                lastCommitFailed = true;
+                throw e;
+            }
         }
     }
 }

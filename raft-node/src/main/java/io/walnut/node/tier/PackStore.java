@@ -71,15 +71,18 @@ final class PackStore implements AutoCloseable {
         ByteBuffer _ = get(pack, pack.bytes() - 1, 1);
     }
 
-    /** Returns the verified blocks of extents. Leaves out the damaged ones, and reports their packs. */
+    /** Returns the verified blocks of extents, without trimmed blocks. Leaves out damaged extents, and reports their packs. */
     Map<Extent, List<ArchiveBlock>> read(ArchiveIndex index, List<Extent> extents) throws IOException {
         Map<Extent, List<ArchiveBlock>> found = new ConcurrentHashMap<>();
         List<Future<?>> requests = new ArrayList<>();
         try {
             for (Extent extent : extents) {
                 index.pack(extent.pack())
-                        .ifPresent(usage -> requests.add(reads.submit(
-                                () -> read(usage.pack(), extent).ifPresent(blocks -> found.put(extent, blocks)))));
+                        .ifPresent(usage -> requests.add(reads.submit(() -> read(
+                                        usage.pack(),
+                                        extent,
+                                        index.extents(extent.logId()).startOffset())
+                                .ifPresent(blocks -> found.put(extent, blocks)))));
             }
             for (Future<?> request : requests) {
                 request.get();
@@ -97,9 +100,9 @@ final class PackStore implements AutoCloseable {
         }
     }
 
-    private Optional<List<ArchiveBlock>> read(Pack pack, Extent extent) {
+    private Optional<List<ArchiveBlock>> read(Pack pack, Extent extent, long startOffset) {
         try {
-            return Optional.of(ExtentTable.blocks(extent, get(pack, extent.position(), extent.length())));
+            return Optional.of(ExtentTable.blocks(extent, get(pack, extent.position(), extent.length()), startOffset));
         } catch (IOException e) {
             if (!ArchiveUnavailableException.isDamage(e)) {
                 throw new UncheckedIOException(e);

@@ -96,7 +96,11 @@ public final class TieredStorage implements AutoCloseable {
                 Metric.WALNUT_TIER_UPLOADED_BYTES_TOTAL,
                 () -> store.map(packs -> packs.uploadedBytes.sum()).orElse(0L));
         metrics.counter(Metric.WALNUT_TIER_FETCHED_BYTES_TOTAL, reader::fetchedBytes);
-        return threads::shutdownNow;
+        return () -> {
+            threads.shutdownNow();
+            boolean _ = threads.awaitTermination(
+                    1, TimeUnit.SECONDS); // a hanging store must not keep the node from stopping
+        };
     }
 
     private void lead(GroupTierMember member, TierLeader work) {

@@ -2,6 +2,7 @@ package io.walnut.node.tier;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.raft.LoopbackCluster;
@@ -14,7 +15,9 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -154,6 +157,28 @@ class ColdReadTest {
             for (Future<List<RecordPage.Run>> result : readers.invokeAll(Collections.nCopies(20, read))) {
                 assertThat(result.get()).isEqualTo(TierSimulation.readAll(sim.modelPages(), log));
             }
+        }
+    }
+
+    /** As a Kafka consumer does. The timeout is so long that the cache never takes a block for abandoned. */
+    @Test
+    void readerThatNeverWaitsGetsMoreLogsThanTheCacheHasBlocks() {
+        try (var large = new TierSimulation(TierSimulation.config(4 << 20, 64 << 10))) {
+            long[] logs = IntStream.range(0, 20)
+                    .mapToLong(n -> large.create("log" + n))
+                    .toArray();
+            large.append(600, logs);
+            large.elect().archiveAll();
+            PageReader pages =
+                    large.pages(large.reader(new SteppedStore(large.objects), 256 << 10, Duration.ofDays(1)));
+            Set<Long> waiting = new HashSet<>(large.index.ids());
+            LoopbackCluster.await("each log has delivered a page", () -> {
+                waiting.removeIf(id -> assertDoesNotThrow(() -> pages.read(id, one(0, Duration.ZERO)))
+                                .orElseThrow()
+                                .nextOffset()
+                        > 0);
+                return waiting.isEmpty();
+            });
         }
     }
 

@@ -9,10 +9,12 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs one scenario again and again, with a fault at each point before and after a request to the store or a commit. */
+@Tag("full")
 class TierFaultsTest {
     enum Kind {
         /** One request or commit fails, before or after it has taken effect. */

@@ -216,6 +216,28 @@ class TierLeaderTest {
     }
 
     @Test
+    void trimPastADamagedBlockLetsTheRestMoveToANewPack() throws IOException {
+        sim.append(20, a);
+        leader.archiveAll();
+        sim.objects.replaceAll((_, bytes) -> SteppedStore.flipped(bytes));
+        sim.apply(new Command.Trim("a", 0, 38));
+        leader.settle();
+        sim.assertSettled();
+    }
+
+    @Test
+    void leaderThatCannotCommitStopsUploading() {
+        sim.append(20, a);
+        leader.store.hook = point -> {
+            if (point.equals("before commit")) {
+                throw new IOException("no majority");
+            }
+        };
+        leader.settle();
+        assertThat(sim.objects).hasSize(1);
+    }
+
+    @Test
     void hangingRequestIsReportedWhileItWaits() {
         List<Boolean> reported = new ArrayList<>();
         leader.store.hook =

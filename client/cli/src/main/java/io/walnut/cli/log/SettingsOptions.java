@@ -150,7 +150,7 @@ public final class SettingsOptions {
             if (value.equals("all")) {
                 return LogSettings.KEEP_ALL;
             }
-            if (!value.matches(".*[1-9].*[bsmhd]")) {
+            if (!text.strip().matches(".*[1-9].*[Bbsmhd]")) {
                 throw new TypeConversionException("found '" + text
                         + "', expected a time such as 6h, a size such as 10GiB, or all. 1B moves all records");
             }

@@ -11,14 +11,19 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.raft.LoopbackCluster;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
@@ -54,8 +59,8 @@ class TieredClusterTest {
                         "50ms",
                         "tier.block-size",
                         "1KiB",
-                        "tier.cache-size",
-                        "8KiB"));
+                        "tier.read-timeout",
+                        "1s"));
         walnut = cluster.walnut();
     }
 
@@ -138,11 +143,44 @@ class TieredClusterTest {
                 "the alarms have ended", () -> alarms(cluster, "archive") + alarms(cluster, "archive_damage") == 0);
     }
 
+    /** Opening a named pipe hangs until it has a writer, and ignores interrupts, as a hanging file system does. */
+    @Test
+    void silentStoreFailsATailInSpiteOfItsHeartbeats() throws Exception {
+        walnut.createLog("silent", LogSettings.KEEP_ALL.withKeepLocalBytes(1));
+        append("silent", "old");
+        awaitArchived("silent");
+        Path pack;
+        try (Stream<Path> files = Files.walk(store)) {
+            pack = files.filter(Files::isRegularFile)
+                    .max(Comparator.naturalOrder())
+                    .orElseThrow();
+        }
+        Path saved = Files.move(pack, store.resolveSibling("saved"));
+        assertThat(new ProcessBuilder("mkfifo", pack.toString()).start().waitFor())
+                .isZero();
+        try (Walnut hasty = client(cluster)) {
+            LoopbackCluster.await("the tail fails", () -> {
+                try (LogReader tail = hasty.tail("silent", 0)) {
+                    return assertThrows(
+                                    WalnutException.class, () -> tail.iterator().next())
+                            instanceof WalnutException.ArchiveUnavailable;
+                }
+            });
+            append("silent", "new");
+        } finally {
+            try (var _ = FileChannel.open(pack, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+                Files.move(saved, pack, StandardCopyOption.ATOMIC_MOVE);
+            }
+        }
+        assertThat(read(walnut, "silent", 0)).containsExactly("old", "new");
+        awaitArchived("silent");
+    }
+
     @Test
     void nodeWithoutALocationSaysSo(@TempDir Path directory) throws Exception {
         Map<String, String> settings = new HashMap<>(Map.of(
                 "tier.location",
-                store.toString(),
+                directory.toString(),
                 "tier.interval",
                 "20ms",
                 "tier.max-delay",
