@@ -96,6 +96,22 @@ access:
   # Instead of the values above: a secret with access.yaml and the files that it names.
   existingSecret: ""
 
+# Tiered storage (docs/operate/object-storage.md). Its other settings go under `config`, e.g. tier: {s3: {timeout: 30s}}.
+tier:
+  # s3://BUCKET/PREFIX, or a directory on a volume that all pods share. Empty = off.
+  location: ""
+  # Amazon S3 needs the region, and another store its https://HOST:PORT. Empty = from AWS_REGION and AWS_ENDPOINT_URL.
+  region: ""
+  endpoint: ""
+  # static, web-identity, container or instance. Empty = static.
+  credentials: ""
+  # For static credentials: a secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  credentialsSecret: ""
+  # A secret with ca.crt, if the store has a CA of its own.
+  caSecret: ""
+  # A secret with keys.json, from `walnut key-file create`. Empty = no encryption.
+  encryptionSecret: ""
+
 # Further configuration of every node, as in walnut.yaml (docs/reference/configuration.md), e.g. wal: {segment-size: 64MiB}.
 # Change ports with `ports`, not here, so that the services follow.
 config: {}

@@ -24,6 +24,9 @@ data:
     {{- with (include "walnut.kafka" . | fromYaml).port }}
     {{- $_ := set $base "kafka" (dict "port" .) }}
     {{- end }}
+    {{- with (include "walnut.tier" . | fromYaml).config }}
+    {{- $_ := set $base "tier" . }}
+    {{- end }}
     {{- $security := include "walnut.security" . | fromYaml }}
     {{- if or $security.secure $security.allowPlaintext }}
     {{- $_ := set $base "config" (dict "version" 2) }}

@@ -9,6 +9,7 @@
 {{- with $security.accessSecret }}
 {{- $_ := set $secrets "access" . }}
 {{- end }}
+{{- $secrets = merge $secrets (include "walnut.tier" . | fromYaml).secrets }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
