@@ -10,6 +10,8 @@ import io.walnut.node.http.Health;
 import io.walnut.node.http.HttpPort;
 import io.walnut.node.http.api.Api;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.objects.ObjectStores;
 import io.walnut.node.raft.LeaderRequests;
 import io.walnut.node.raft.MemberReports;
 import io.walnut.node.raft.RaftGroupNode;
@@ -159,11 +161,20 @@ public final class Node implements AutoCloseable {
             NodeService service = opened(
                     opened,
                     new NodeService(replica, leader, maintenance::compact, cluster::unfilteredStatus, config, metrics));
+            // A client of its own, so that backups share no connections or retry budget with readers.
+            ObjectStore packsForBackups = embedded || config.tierStore().isEmpty()
+                    ? null
+                    : opened(opened, ObjectStores.open(config.tierStore().get()));
             GrpcServer grpc = opened(
                     opened,
                     embedded
                             ? GrpcServer.startInProcess(config, service, metrics)
-                            : GrpcServer.start(config, service, metrics, access, new AdminServices(group, config)));
+                            : GrpcServer.start(
+                                    config,
+                                    service,
+                                    metrics,
+                                    access,
+                                    new AdminServices(group, config, service.imports(), packsForBackups)));
             Node node = new Node(config, group, leader, grpc, opened);
             if (embedded) {
                 return node;

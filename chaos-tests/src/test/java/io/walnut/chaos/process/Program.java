@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -59,6 +60,10 @@ final class Program {
     }
 
     static Program start(List<String> arguments) throws IOException {
+        return start(arguments, Map.of());
+    }
+
+    static Program start(List<String> arguments, Map<String, String> variables) throws IOException {
         var command = new ArrayList<String>();
         // A build that was started in the background ignores SIGINT, and what it starts would inherit that.
         command.addAll(List.of("env", "--default-signal=INT"));
@@ -69,6 +74,8 @@ final class Program {
         var builder = new ProcessBuilder(command).redirectOutput(out.toFile()).redirectError(err.toFile());
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         builder.environment().keySet().removeIf(name -> name.startsWith("WALNUT_") && !name.endsWith("JAVA_OPTS"));
+        builder.environment().keySet().removeIf(name -> name.startsWith("AWS_"));
+        builder.environment().putAll(variables);
         String line = String.join(" ", arguments);
         return new Program(
                 builder.start(), out, err, "walnut " + (line.length() > 200 ? line.substring(0, 200) + "..." : line));

@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.walnut.cli.backup.BackupCommand;
 import io.walnut.cli.cluster.CloneCommand;
 import io.walnut.cli.cluster.ClusterCommand;
+import io.walnut.cli.keyfile.KeyFileCommand;
 import io.walnut.cli.options.RootCommand;
 import io.walnut.cli.output.Terminal;
 import io.walnut.cli.restore.RestoreCommand;
@@ -70,7 +71,7 @@ class BackupTest {
     }
 
     /** Returns what the command has printed; after a failure, its errors too. */
-    private static String run(int exitCode, Object... arguments) {
+    static String run(int exitCode, Object... arguments) {
         var err = new StringWriter();
         String out = run(exitCode, err, arguments);
         return exitCode == 0 ? out : out + err;
@@ -84,6 +85,7 @@ class BackupTest {
                         Terminal.system(),
                         new BackupCommand(terminal),
                         new RestoreCommand(),
+                        new KeyFileCommand(terminal),
                         ClusterCommand.withSubcommands(terminal))
                 .setOut(new PrintWriter(out, true, UTF_8))
                 .setErr(new PrintWriter(err))
@@ -94,7 +96,7 @@ class BackupTest {
         return out.toString(UTF_8);
     }
 
-    private static JsonNode json(Object... arguments) throws IOException {
+    static JsonNode json(Object... arguments) throws IOException {
         return new ObjectMapper().readTree(run(0, arguments));
     }
 
@@ -147,7 +149,7 @@ class BackupTest {
     }
 
     /** Changes a letter of the first record in the file that has it, and returns the file. */
-    private static Path damageBelow(Path root) throws IOException {
+    static Path damageBelow(Path root) throws IOException {
         try (Stream<Path> files = Files.walk(root)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 int at = Files.readString(file, StandardCharsets.ISO_8859_1).indexOf("first order");
@@ -532,6 +534,40 @@ class BackupTest {
     }
 
     @Test
+    void encryptedBackupsNeedTheirKeysAndSurviveARotation() throws Exception {
+        String at = "--endpoints=" + source.endpoints();
+        Path keys = directory.resolve("keys.json");
+        String key = "--key-file=" + keys;
+        String firstKey = json("key-file", "create", keys).at("/0/id").asText();
+        Path outdated = Files.copy(keys, directory.resolve("outdated.json"));
+        run(0, "backup", "create", backups, at, key);
+        JsonNode staged = json("key-file", "rotate", keys, "--stage").get(1);
+        assertThat(staged.get("primary").asBoolean()).isFalse();
+        run(0, "key-file", "use", keys, staged.get("id").asText());
+        walnut.append("orders", record("b"));
+        run(0, "backup", "create", backups, at, key);
+
+        assertThatThrownBy(() -> damageBelow(backups)).hasMessageContaining("no file below");
+        assertThat(run(1, "backup", "create", backups, at)).contains(firstKey, "--key-file");
+        assertThat(run(1, "backup", "prune", backups, "--keep=1")).contains("--key-file");
+        assertThat(run(1, "backup", "create", backups, at, "--key-file=" + outdated))
+                .contains("encrypted with key " + staged.get("id").asText());
+        assertThat(refusedRestore(1, "--key-file=" + outdated)).contains("has only the keys [" + firstKey + "]");
+        assertThat(run(1, "backup", "ls", backups, "--key-file=" + directory.resolve("none")))
+                .contains("cannot read the key file");
+        run(0, "backup", "prune", backups, "--keep=1", key);
+        assertThat(restored(key)).containsExactly("first order", "b");
+
+        Files.write(backups.resolve("blocks").toFile().listFiles()[0].toPath(), new byte[1], StandardOpenOption.APPEND);
+        assertThat(run(7, "backup", "verify", backups, key)).contains("cannot be decrypted");
+
+        Path plain = directory.resolve("plain");
+        run(0, "backup", "create", plain, at);
+        assertThat(run(1, "backup", "create", plain, at, key)).contains("is not encrypted");
+        run(0, "backup", "verify", plain);
+    }
+
+    @Test
     void badInputChangesNothing() {
         String at = "--endpoints=" + source.endpoints();
         assertThat(run(1, "backup", "verify", directory)).contains("has no backups");
@@ -540,6 +576,8 @@ class BackupTest {
         assertThat(run(1, "backup", "ls", backups)).contains("does not exist");
         assertThat(run(1, "backup", "prune", backups, "--keep=1")).contains("does not exist");
         assertThat(run(2, "cluster", "clone", backups, at, "--port=65535")).contains("65535");
+        assertThat(run(2, "backup", "create", backups, at, "--lock-for=1d")).contains("needs a location in S3");
+        assertThat(run(2, "backup", "ls", backups, "--s3-credentials=auto")).contains("expected static");
         assertThat(run(2, "backup", "ls", "gs://bucket")).contains("expected a directory or s3://");
         assertThat(run(2, "cluster", "snapshot", at, "--node=n9")).contains("expected one of [n1]");
         assertThat(run(1, "restore", backups, "--dir", directory.resolve("n1"), "--peers", NEVER_STARTED))

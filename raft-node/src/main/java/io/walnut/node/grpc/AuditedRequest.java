@@ -23,7 +23,11 @@ final class AuditedRequest {
         return switch (value) {
             case Message message -> {
                 Message.Builder known = message.newBuilderForType();
-                message.getAllFields().forEach((field, each) -> known.setField(field, cut(each)));
+                message.getAllFields().forEach((field, each) -> {
+                    if (!field.getOptions().getDebugRedact()) { // such a field holds records
+                        known.setField(field, cut(each));
+                    }
+                });
                 yield known.build();
             }
             case List<?> values ->

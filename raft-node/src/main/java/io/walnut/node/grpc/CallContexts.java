@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Describes gRPC calls to the service layer. */
-final class CallContexts {
+public final class CallContexts {
     private static final Context.Key<CallContext> KEY = Context.key("call-context");
     private static final Metadata.Key<String> CLIENT_ID =
             Metadata.Key.of("walnut-client-id", Metadata.ASCII_STRING_MARSHALLER);
@@ -78,7 +78,7 @@ final class CallContexts {
     }
 
     /** Returns the context of the call that this thread is handling. */
-    static CallContext current() {
+    public static CallContext current() {
         return Objects.requireNonNull(KEY.get());
     }
 

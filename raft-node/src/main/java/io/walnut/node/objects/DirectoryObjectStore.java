@@ -14,7 +14,6 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.function.Consumer;
 
 /** Stores each object as a file that only its owner can read. A crash may leave a file {@code NAME.DIGITS.tmp}. */
@@ -60,15 +59,6 @@ public record DirectoryObjectStore(Path root) implements ObjectStore {
             create(parent);
             Files.createDirectories(directory, OwnerOnly.directory(directory));
             DurableFiles.syncDirectory(parent);
-        }
-    }
-
-    @Override
-    public Optional<byte[]> get(String name) throws IOException {
-        try {
-            return Optional.of(get(name, 0, MAX_BYTES));
-        } catch (MissingObjectException e) {
-            return Optional.empty();
         }
     }
 

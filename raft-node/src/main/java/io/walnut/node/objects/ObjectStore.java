@@ -25,7 +25,13 @@ public interface ObjectStore extends AutoCloseable {
     }
 
     /** Reads a whole object. Returns empty if it does not exist. */
-    Optional<byte[]> get(String name) throws IOException;
+    default Optional<byte[]> get(String name) throws IOException {
+        try {
+            return Optional.of(get(name, 0, MAX_BYTES));
+        } catch (MissingObjectException e) {
+            return Optional.empty();
+        }
+    }
 
     /**
      * Reads a part of an object. Returns fewer than {@code length} bytes only if the object ends earlier.

@@ -23,6 +23,7 @@ public final class NodeService implements AutoCloseable {
     private final LagOperations lag;
     private final ProducerOperations producers;
     private final TransactionOperations transactions;
+    private final ImportOperations imports;
     private final TailWaiters tails;
     private final Supplier<NodeStatus> status;
 
@@ -49,6 +50,7 @@ public final class NodeService implements AutoCloseable {
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
         this.catalog = new LogCatalog(replica, leader, wait, quotas);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
+        this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config.limits(), metrics);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
         this.lag = new LagOperations(replica, calls, InstantSource.system(), config.cursorsInMetrics());
         this.producers = new ProducerOperations(replica, leader, lookup, wait, calls);
@@ -74,6 +76,10 @@ public final class NodeService implements AutoCloseable {
 
     public LogCatalog catalog() {
         return catalog;
+    }
+
+    public ImportOperations imports() {
+        return imports;
     }
 
     public CursorOperations cursors() {

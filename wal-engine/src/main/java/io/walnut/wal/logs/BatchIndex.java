@@ -116,10 +116,10 @@ class BatchIndex {
         lastTimestampMs = batch.timestampMs();
     }
 
-    /** Uses up the next offset without a batch. */
-    final void skipOffset() {
+    /** Uses up the next offsets without a batch. */
+    final void skipOffsets(long count) {
         closeChunk(); // the next batch cannot be stored as a difference to the end of the log
-        endOffset++;
+        endOffset += count;
     }
 
     /** Grows the newest chunk: by as little as possible while it is small, because in most logs it stays small. */

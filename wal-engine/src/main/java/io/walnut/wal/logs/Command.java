@@ -410,6 +410,16 @@ public sealed interface Command {
         }
     }
 
+    /**
+     * Moves the end of a log forward, which leaves a gap, and replaces its writer epoch, even with a lower one. Rejected unless the log ends at
+     * {@code fromOffset} and has {@code expectedEpoch}. An import uses this to reproduce the offsets of another log.
+     */
+    record SkipOffsets(long logId, long fromOffset, long toOffset, long expectedEpoch, long newEpoch)
+            implements Command {
+        /** Leaves so many offsets that appends can never overflow them. */
+        public static final long MAX_OFFSET = 1L << 60;
+    }
+
     /** The only version of the encoding so far. */
     int VERSION = 1;
 
@@ -432,7 +442,7 @@ public sealed interface Command {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
-            case Archive _, SweepPacks _, AdoptPacks _ -> 3;
+            case Archive _, SweepPacks _, AdoptPacks _, SkipOffsets _ -> 3;
             case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
             case InitTransactions _, JoinTransaction _, EndTransaction _, ExpireTransactions _ -> 3;
         };

@@ -70,6 +70,7 @@ import java.util.TreeMap;
  *  archive        | 1 | 32 | term i64 | number i64 | history | bytes i32 | crc32c u32 | extents u32 | {@link Extent} ... |
  *  sweep packs    | 1 | 33 | timestamp i64 | delay ms i64 | term i64 | number i64 |
  *  adopt packs    | 1 | 34 | 0 i64 | history |
+ *  skip offsets   | 1 | 40 | log id i64 | from i64 | to i64 | expected epoch i64 | new epoch i64 |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -205,6 +206,14 @@ final class CommandCodec {
                         .finish();
             case Command.SweepPacks(long timestampMs, long delayMs, PackId barred) ->
                 new FieldWriter(33).i64(timestampMs).i64(delayMs).pack(barred).finish();
+            case Command.SkipOffsets skip ->
+                new FieldWriter(40)
+                        .i64(skip.logId())
+                        .i64(skip.fromOffset())
+                        .i64(skip.toOffset())
+                        .i64(skip.expectedEpoch())
+                        .i64(skip.newEpoch())
+                        .finish();
             case Command.AdoptPacks(String history) ->
                 new FieldWriter(34).i64(0).text(history).finish();
             case Append append -> append(append);

@@ -101,6 +101,10 @@ public record HeapLimit(long bytes) {
                 case Command.Lease lease -> lease(lease);
                 case Command.OpenProducer open -> open.remove() ? null : useProducer(open.logId(), open.producerId());
                 case Command.ResolveProducer resolve -> resolve(resolve);
+                case Command.SkipOffsets skip ->
+                    skip.toOffset() > skip.fromOffset()
+                            ? add(Kind.COMPACTED_RANGES)
+                            : addExtras(index.byId.get(skip.logId()));
                 case Command.Compact compact -> compact(compact);
                 case Command.Seal _,
                         Command.Trim _,

@@ -206,6 +206,7 @@ public final class LogIndex {
                     archive.table.sweep(sweep);
                     yield new Result.Appends(List.of());
                 }
+                case Command.SkipOffsets skip -> skip(skip);
                 case Command.AdoptPacks(String history) -> {
                     archive.table.adopt(history);
                     yield new Result.Appends(List.of());
@@ -225,6 +226,20 @@ public final class LogIndex {
         } finally {
             byId.heap.settle();
         }
+    }
+
+    private Result skip(Command.SkipOffsets skip) {
+        LogState log = byId.forChange(skip.logId());
+        if (log == null) {
+            return rejected(Reason.LOG_NOT_FOUND, "there is no log with the id " + skip.logId());
+        }
+        if (skip.toOffset() < skip.fromOffset()
+                || skip.toOffset() > Command.SkipOffsets.MAX_OFFSET
+                || skip.newEpoch() < 0) {
+            return rejected(Reason.MALFORMED, "cannot apply " + skip);
+        }
+        Result.NotAppended refused = log.skip(skip);
+        return refused == null ? done(log) : new Result.Rejected(refused.rejection());
     }
 
     private Result upgrade(long to) {

@@ -391,12 +391,42 @@ final class LogState extends BatchIndex {
         if (!sealed) { // the offset of Kafka's abort marker; the end of a sealed log must not move
             gaps = gaps.union(
                     new OffsetRanges.Builder().add(endOffset(), endOffset() + 1).build());
-            skipOffset();
+            skipOffsets(1);
         }
         Compaction last = compaction();
         extras().compaction =
                 new Compaction(last.removed().union(gaps), last.cleanOffset(), last.timestampMs(), last.expiresMs());
         return remove(before, localOffset(), aborted, dropped);
+    }
+
+    /** Returns why the command is refused, or null if it was applied. */
+    synchronized @Nullable NotAppended skip(Command.SkipOffsets skip) {
+        if (skip.expectedEpoch() != writerEpoch()) {
+            return notAppended(
+                    Reason.FENCED,
+                    "log '" + name() + "' has writer epoch " + writerEpoch() + "; the import expected "
+                            + skip.expectedEpoch(),
+                    writerEpoch());
+        }
+        if (skip.fromOffset() != endOffset()) {
+            return notAppended(
+                    Reason.OFFSET_MISMATCH,
+                    "log '" + name() + "' ends at offset " + endOffset() + "; the import expected " + skip.fromOffset(),
+                    endOffset());
+        }
+        if (skip.toOffset() > endOffset()) {
+            if (sealed) {
+                return refusedAsSealed();
+            }
+            Compaction last = compaction();
+            OffsetRanges gap =
+                    new OffsetRanges.Builder().add(endOffset(), skip.toOffset()).build();
+            extras().compaction =
+                    new Compaction(last.removed().union(gap), last.cleanOffset(), last.timestampMs(), last.expiresMs());
+            skipOffsets(skip.toOffset() - endOffset());
+        }
+        extras().writerEpoch = skip.newEpoch();
+        return null;
     }
 
     synchronized void seal() {

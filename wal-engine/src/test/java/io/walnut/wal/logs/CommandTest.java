@@ -73,6 +73,9 @@ class CommandTest {
                 "0121 0100000000000000 0200000000000000 0500000000000000 0600000000000000",
                 new Command.SweepPacks(1, 2, pack));
         KINDS_FROM_22.put("0122 0000000000000000 010068", new Command.AdoptPacks("h"));
+        KINDS_FROM_22.put(
+                "0128 0100000000000000 0200000000000000 0300000000000000 0400000000000000 0500000000000000",
+                new Command.SkipOffsets(1, 2, 3, 4, 5));
     }
 
     private static final List<Command> ALL = List.of(

@@ -199,7 +199,7 @@ final class NaiveLogs {
                     Command.InitTransactions _,
                     Command.JoinTransaction _,
                     Command.EndTransaction _,
-                    Command.Archive _, Command.SweepPacks _, Command.AdoptPacks _, Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
+                    Command.Archive _, Command.SweepPacks _, Command.AdoptPacks _, Command.SkipOffsets _, Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
             case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
                 expire(

@@ -2,27 +2,45 @@ package io.walnut.cli.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.logs.IndexMaintenance;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Describes one backup. Stored as the line {@code walnut-backup VERSION SHA256} and the JSON that the hash covers.
  *
- * <p>{@code VERSION} is 2 if the backup contains index files, and 1 otherwise. A program refuses a version that it does not know. The
+ * <p>{@code VERSION} is 2 if the backup contains index files or packs, and 1 otherwise. A program refuses a version that it does not know. The
  * fields of the JSON are the components of this record. The copies of index files are not backed up; a restored node writes them again.
  *
  * @param history tells clusters with the same id apart; empty if the cluster has none yet
  * @param completeMs it has all that was acknowledged before this time
  * @param files the image, the segments in order, and the index files
+ * @param packs the archived records, oldest first
  */
-record Backup(String id, String cluster, String history, String node, long completeMs, List<Stored> files) {
+record Backup(
+        String id,
+        String cluster,
+        String history,
+        String node,
+        long completeMs,
+        List<Stored> files,
+
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) @JsonSetter(nulls = Nulls.AS_EMPTY)
+        List<StoredPack> packs) {
     private static final int VERSION = 2;
+    private static final int MAX_JSON_BYTES = ObjectStore.MAX_BYTES - (2 << 20); // leaves room for encryption
     private static final Pattern FORM = Pattern.compile("(?s)walnut-backup ([1-9]\\d{0,8}) (\\S*)\n(.*)");
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -34,15 +52,36 @@ record Backup(String id, String cluster, String history, String node, long compl
      */
     record Stored(SnapshotFile file, long fromLsn, long toLsn, List<String> blocks) {
         Stored {
-            blocks = List.copyOf(blocks);
-            if (!blocks.stream().allMatch(Archive.HASH.asMatchPredicate())) {
-                throw new IllegalArgumentException("a block of " + file.name() + " is not named by a hash");
-            }
+            blocks = checkBlocks(blocks, file.name());
+        }
+    }
+
+    /** One pack. All its blocks but the last one are full. */
+    record StoredPack(long term, long number, int bytes, int crc32c, List<String> blocks) {
+        StoredPack {
+            blocks = checkBlocks(blocks, "a pack");
+        }
+
+        PackId id() {
+            return new PackId(term, number);
+        }
+
+        /** The owner does not count, because a cluster takes over the packs that it has inherited. */
+        boolean matches(Pack pack) {
+            return id().equals(pack.id()) && bytes == pack.bytes() && crc32c == pack.crc32c();
         }
     }
 
     Backup {
         files = List.copyOf(files);
+        packs = List.copyOf(packs);
+    }
+
+    private static List<String> checkBlocks(List<String> blocks, String owner) {
+        if (!blocks.stream().allMatch(Archive.HASH.asMatchPredicate())) {
+            throw new IllegalArgumentException("a block of " + owner + " is not named by a hash");
+        }
+        return List.copyOf(blocks);
     }
 
     /** Returns whether a later backup with this history can be of the same cluster. */
@@ -54,24 +93,35 @@ record Backup(String id, String cluster, String history, String node, long compl
         return files.stream().skip(1).filter(stored -> !isIndexFile(stored)).toList();
     }
 
+    List<Stored> imageAndIndexFiles() {
+        return Stream.concat(files.stream().limit(1), files.stream().filter(Backup::isIndexFile))
+                .toList();
+    }
+
     private static boolean isIndexFile(Stored stored) {
         return IndexMaintenance.isFileName(stored.file.name());
     }
 
     long bytes() {
-        return files.stream().mapToLong(stored -> stored.file.bytes()).sum();
+        return files.stream().mapToLong(stored -> stored.file.bytes()).sum()
+                + packs.stream().mapToLong(StoredPack::bytes).sum();
     }
 
     List<String> blocks() {
-        return files.stream()
-                .flatMap(stored -> stored.blocks.stream())
+        return Stream.concat(files.stream().map(Stored::blocks), packs.stream().map(StoredPack::blocks))
+                .flatMap(List::stream)
                 .distinct()
                 .toList();
     }
 
     byte[] encode() throws IOException {
         String json = JSON.writeValueAsString(this) + "\n";
-        int version = files.stream().anyMatch(Backup::isIndexFile) ? VERSION : 1; // older programs can read the others
+        if (json.length() > MAX_JSON_BYTES) {
+            throw new IOException("the description of this backup would have " + json.length() + " bytes, but only "
+                    + MAX_JSON_BYTES + " can be read; the cluster is too large for 'walnut backup'");
+        }
+        // Older programs can read version 1.
+        int version = packs.isEmpty() && files.stream().noneMatch(Backup::isIndexFile) ? 1 : VERSION;
         return ("walnut-backup " + version + " " + Archive.hash(json.getBytes(UTF_8)) + "\n" + json).getBytes(UTF_8);
     }
 

@@ -40,10 +40,11 @@ import picocli.CommandLine.Spec;
             BackupCommand.Create.class,
             BackupCommand.Ls.class,
             BackupCommand.Verify.class,
-            BackupCommand.Prune.class
+            BackupCommand.Prune.class,
+            RestoreLogCommand.class
         })
 public final class BackupCommand implements Runnable {
-    private final Terminal terminal;
+    final Terminal terminal;
 
     @Spec
     CommandSpec spec;

@@ -9,6 +9,10 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -17,8 +21,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -34,9 +40,14 @@ final class BackupRun implements AutoCloseable {
     /** How many backups are searched for known files. */
     private static final int RECENT = 8;
 
+    /** Limits the packs that are in the heap at the same time. */
+    private static final int PACK_MEMORY_BYTES = 128 << 20;
+
     private final Archive archive;
     private final ArchiveLock lock;
     private final Map<String, Backup.Stored> byStamp = new HashMap<>();
+    private final Map<PackId, Backup.StoredPack> knownPacks = new ConcurrentHashMap<>();
+    private final Semaphore packMemory = new Semaphore(PACK_MEMORY_BYTES, true);
     private final Set<String> blocks = ConcurrentHashMap.newKeySet();
     private final AtomicLong copiedBytes = new AtomicLong();
     private @Nullable Backup last;
@@ -67,6 +78,9 @@ final class BackupRun implements AutoCloseable {
             last.files().stream()
                     .filter(stored -> blocks.containsAll(stored.blocks()))
                     .forEach(stored -> byStamp.put(stored.file().stamp(), stored));
+            last.packs().stream()
+                    .filter(stored -> blocks.containsAll(stored.blocks()))
+                    .forEach(stored -> knownPacks.put(stored.id(), stored));
         } catch (DamagedBackupException e) {
             // All the more reason for a new backup. 'ls' and 'verify' report this one.
         }
@@ -91,8 +105,8 @@ final class BackupRun implements AutoCloseable {
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try {
             List<Backup.Stored> stored = new ArrayList<>(List.of(store(snapshot, 0, files.getFirst(), scratch)));
-            SnapshotImage image =
-                    SnapshotImage.readHeader(archive.fetch(stored, scratch).getFirst());
+            Path imageFile = archive.fetch(stored, scratch).getFirst();
+            SnapshotImage image = SnapshotImage.readHeader(imageFile);
             String history = HistoryId.in(image.configuration());
             requireSameHistory(snapshot, history);
             stored.addAll(Parallel.map(
@@ -109,13 +123,18 @@ final class BackupRun implements AutoCloseable {
                     .containsAll(image.indexFiles())) {
                 throw new WalCorruptException("the snapshot at index " + image.index() + " lacks an index file");
             }
+            List<Backup.StoredPack> packs =
+                    Parallel.map(SnapshotImage.packs(imageFile), usage -> store(snapshot, usage)).stream()
+                            .flatMap(Optional::stream)
+                            .toList();
             Backup backup = new Backup(
                     new BackupId(snapshot.time(), snapshot.index()).toString(),
                     snapshot.cluster(),
                     history,
                     snapshot.node(),
                     snapshot.completeMs(),
-                    stored);
+                    stored,
+                    packs);
             lock.keep();
             archive.location().put(Archive.BACKUPS + "/" + backup.id(), backup.encode());
             return backup;
@@ -124,6 +143,8 @@ final class BackupRun implements AutoCloseable {
             throw e;
         } catch (DamagedBackupException e) {
             throw new IOException(e.getMessage() + "; run the command again with --full", e);
+        } catch (RemoteSnapshot.PackUnavailableException e) {
+            throw e.damaged ? new DamagedBackupException(String.valueOf(e.getMessage())) : e;
         } finally {
             DurableFiles.deleteTree(scratch);
         }
@@ -169,21 +190,58 @@ final class BackupRun implements AutoCloseable {
         snapshot.download(number, copy);
         copiedBytes.addAndGet(file.bytes());
         LsnRange range = file.verify(copy);
-        List<String> hashes = new ArrayList<>();
+        List<String> hashes;
         try (InputStream in = Files.newInputStream(copy)) {
-            for (long at = 0; at < file.bytes(); at += Archive.BLOCK_BYTES) {
-                byte[] block = in.readNBytes(Archive.BLOCK_BYTES);
-                String hash = Archive.hash(block);
-                lock.keep();
-                if (!blocks.contains(hash)) {
-                    archive.location().put(Archive.BLOCKS + "/" + hash, block);
-                    blocks.add(hash);
-                }
-                hashes.add(hash);
-            }
+            hashes = storeBlocks(in, file.bytes());
         }
         Files.delete(copy);
         return new Backup.Stored(file, range.from(), range.to(), hashes);
+    }
+
+    /** An unused pack is stored if it can be read, because a restore to an earlier point may need it. */
+    private Optional<Backup.StoredPack> store(RemoteSnapshot snapshot, PackUsage usage)
+            throws IOException, InterruptedException {
+        Pack pack = usage.pack();
+        Backup.StoredPack known = knownPacks.get(pack.id());
+        if (known != null && known.matches(pack)) {
+            return Optional.of(known);
+        }
+        int memory = Math.min(pack.bytes(), PACK_MEMORY_BYTES);
+        packMemory.acquire(memory);
+        try {
+            byte[] bytes = snapshot.download(pack);
+            copiedBytes.addAndGet(bytes.length);
+            Backup.StoredPack stored = new Backup.StoredPack(
+                    pack.id().term(),
+                    pack.id().number(),
+                    pack.bytes(),
+                    pack.crc32c(),
+                    storeBlocks(new ByteArrayInputStream(bytes), bytes.length));
+            knownPacks.put(pack.id(), stored);
+            return Optional.of(stored);
+        } catch (RemoteSnapshot.PackUnavailableException e) {
+            if (usage.isUnused()) {
+                return Optional.empty();
+            }
+            throw e;
+        } finally {
+            packMemory.release(memory);
+        }
+    }
+
+    private List<String> storeBlocks(InputStream in, long length) throws IOException {
+        List<String> hashes = new ArrayList<>();
+        for (long at = 0; at < length; at += Archive.BLOCK_BYTES) {
+            byte[] block = in.readNBytes(Archive.BLOCK_BYTES);
+            String hash = Archive.hash(block);
+            lock.keep();
+            if (!blocks.contains(hash)) {
+                archive.location().put(Archive.BLOCKS + "/" + hash, block);
+                blocks.add(hash);
+            }
+            hashes.add(hash);
+        }
+        return hashes;
     }
 
     @Override

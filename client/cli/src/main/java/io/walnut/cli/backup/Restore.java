@@ -4,17 +4,12 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.storage.EntryBytes;
-import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.BatchTooLargeException;
-import io.walnut.wal.UnsupportedVersionException;
-import io.walnut.wal.Wal;
-import io.walnut.wal.WalGapException;
-import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
-import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -29,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * entries from the segments of the next backup. If one of them is missing, it fails rather than restore another point.
  */
 public final class Restore implements AutoCloseable {
+
     private final Archive archive;
     private final List<BackupId> ids;
     private final long toIndex;
@@ -47,33 +43,92 @@ public final class Restore implements AutoCloseable {
      *
      * @param scratch a directory on the same file system, which the caller deletes
      */
-    public long into(RaftOptions options, Path scratch) throws IOException, InterruptedException {
-        long index = toTime == null ? toIndex : indexAt(toTime, options, scratch);
+    public long into(RaftOptions options, Path scratch, PackCopies copies) throws IOException, InterruptedException {
+        long index = index(scratch);
+        int before = countUpTo(index);
+        List<Backup> used = new ArrayList<>();
+        try (RestoredMember member = new RestoredMember(options)) {
+            if (before > 0) {
+                used.add(archive.read(ids.get(before - 1)));
+                load(used.getLast(), member, scratch.resolve("base"));
+            }
+            if (member.index() < index) {
+                used.add(read(before));
+                try (BackupEntries entries = new BackupEntries(archive, scratch)) {
+                    while (member.index() < index) {
+                        member.add(entries.read(used.getLast(), member.index() + 1));
+                    }
+                }
+            }
+            BackupPacks packs = new BackupPacks(archive, used);
+            for (Pack pack : member.neededPacks()) {
+                var _ = packs.require(pack);
+            }
+            copies.copy(member.neededPacks(), packs::read);
+            member.adoptPacks();
+            member.finish();
+            return index;
+        } catch (BatchTooLargeException e) {
+            throw new IOException("an entry is too large for the new cluster; give it the old limits with --set", e);
+        }
+    }
+
+    /**
+     * Opens the state at the chosen point for reading one log.
+     *
+     * @param search whether to ignore the point, and to take the last state of the log that the backups can provide
+     */
+    BackupState stateWith(String log, boolean search, Path scratch, PrintWriter err)
+            throws IOException, InterruptedException {
+        List<Long> points =
+                search ? ids.reversed().stream().map(BackupId::index).distinct().toList() : List.of(index(scratch));
+        for (long index : points) {
+            int before = countUpTo(index);
+            BackupState state = new BackupState(archive, scratch.resolve("state"));
+            try {
+                if (before > 0) {
+                    state.load(archive.read(ids.get(before - 1)));
+                }
+                if (state.index() < index) {
+                    state.replay(read(before), index);
+                }
+                Optional<LogInfo> found = state.logs().describe(log);
+                if (found.isPresent()) {
+                    if (search && before < ids.size() && !state.replayUntilDeleted(read(before), found.get())) {
+                        err.println("walnut: no backup has the entry after index " + state.index()
+                                + ", so later records of the log are missing");
+                    }
+                    state.finish();
+                    return state;
+                }
+            } catch (IOException | InterruptedException | RuntimeException e) {
+                state.close();
+                throw e;
+            }
+            state.close();
+        }
+        throw new IOException(
+                search
+                        ? "no backup has a log '" + log
+                                + "'; check the name, or choose a point between two backups with --to-time"
+                        : "there was no log '" + log + "' at index " + points.getFirst()
+                                + "; check the name, or choose another point");
+    }
+
+    /** Returns the last entry of the chosen point. */
+    private long index(Path scratch) throws IOException, InterruptedException {
+        long index = toTime == null ? toIndex : indexAt(toTime, scratch);
         if (index < 0) {
             throw new IOException("the cluster had no logs at " + toTime + "; choose a later time");
         }
         if (index > ids.getLast().index()) {
             throw tooLate();
         }
-        int before = (int) ids.stream().filter(id -> id.index() <= index).count();
-        try (RestoredMember member = new RestoredMember(options)) {
-            if (before > 0) {
-                load(archive.read(ids.get(before - 1)), member, scratch.resolve("base"));
-            }
-            if (member.index() < index) {
-                Backup next = read(before);
-                try (Wal entries = Wal.open(scratch.resolve("entries"), options.wal())) {
-                    adopt(next, member.index() + 1, index, entries, scratch);
-                    while (member.index() < index) {
-                        member.add(require(next, entries, member.index() + 1));
-                    }
-                }
-            }
-            member.finish();
-            return index;
-        } catch (BatchTooLargeException e) {
-            throw new IOException("an entry is too large for the new cluster; give it the old limits with --set", e);
-        }
+        return index;
+    }
+
+    private int countUpTo(long index) {
+        return (int) ids.stream().filter(id -> id.index() <= index).count();
     }
 
     private void load(Backup backup, RestoredMember member, Path directory) throws IOException, InterruptedException {
@@ -98,42 +153,20 @@ public final class Restore implements AutoCloseable {
         return backup;
     }
 
-    /** Replaces {@code entries} with the segments of a backup that hold the entries {@code first} to {@code last}. */
-    private void adopt(Backup backup, long first, long last, Wal entries, Path scratch)
-            throws IOException, InterruptedException {
-        List<Backup.Stored> segments = new ArrayList<>();
-        for (Backup.Stored stored : backup.segments()) {
-            if (stored.fromLsn() <= first) {
-                segments.clear();
-            }
-            if (stored.fromLsn() <= last) {
-                segments.add(stored);
-            }
-        }
-        if (segments.isEmpty() || segments.getFirst().fromLsn() > first) {
-            throw missing(backup, first);
-        }
-        Path fetched = scratch.resolve("fetched");
-        entries.adoptVerified(archive.fetch(segments, fetched), last + 1);
-        DurableFiles.deleteTree(fetched);
-    }
-
     /** Trims and removals of logs carry no time. Those after the last entry that is in time are left out, which keeps more. */
-    private long indexAt(Instant time, RaftOptions options, Path scratch) throws IOException, InterruptedException {
+    private long indexAt(Instant time, Path scratch) throws IOException, InterruptedException {
         int before =
                 (int) ids.stream().takeWhile(id -> !id.time().isAfter(time)).count();
         long index = before == 0 ? -1 : ids.get(before - 1).index();
         long lsn = index + 1;
-        try (Wal entries = Wal.open(scratch.resolve("entries"), options.wal())) {
+        try (BackupEntries entries = new BackupEntries(archive, scratch)) {
             for (int position = before; position < ids.size(); position++) {
                 Backup next = read(position);
                 long last = ids.get(position).index();
-                if (lsn <= last) {
-                    adopt(next, lsn, last, entries, scratch);
-                }
+
                 for (; lsn <= last; lsn++) {
                     Optional<ByteBuffer> command =
-                            EntryBytes.command(require(next, entries, lsn).payload());
+                            EntryBytes.command(entries.read(next, lsn).payload());
                     long timeMs = command.isPresent() ? timeMs(command.get()) : 0;
                     if (timeMs > time.toEpochMilli()) {
                         return index;
@@ -156,7 +189,7 @@ public final class Restore implements AutoCloseable {
 
     /** Returns the time that the leader gave the command, or 0. */
     private static long timeMs(ByteBuffer command) throws IOException {
-        return switch (decode(command)) {
+        return switch (BackupEntries.decode(command)) {
             case Command.Append append -> append.timestampMs();
             case Command.Transaction transaction -> transaction.timestampMs();
             case Command.Create create -> create.timestampMs();
@@ -169,45 +202,6 @@ public final class Restore implements AutoCloseable {
             case Command.Retain retain -> retain.timestampMs();
             default -> 0;
         };
-    }
-
-    private static Command decode(ByteBuffer command) throws IOException {
-        try {
-            return Command.decode(command);
-        } catch (MalformedException e) {
-            throw new IOException("cannot replay an entry: " + e.getMessage() + "; use the Walnut that wrote it", e);
-        }
-    }
-
-    private static WalRecord require(Backup backup, Wal entries, long lsn) throws IOException, InterruptedException {
-        if (Thread.interrupted()) { // reads of the WAL ignore interrupts, and a replay can take long
-            throw new InterruptedException();
-        }
-        WalRecord entry = entry(entries, lsn).orElseThrow(() -> missing(backup, lsn));
-        Optional<ByteBuffer> command = EntryBytes.command(entry.payload());
-        // The state would pass over what it does not know.
-        if (command.isPresent()
-                && decode(command.get()) instanceof Command.Upgrade(long version)
-                && version > LogIndex.VERSION) {
-            throw new UnsupportedVersionException(
-                    "entry " + lsn + " needs version " + version + " of the state; use a newer Walnut");
-        }
-        return entry;
-    }
-
-    /** Empty if the cleaner has removed the entry, or an operator has accepted its loss. */
-    private static Optional<WalRecord> entry(Wal entries, long lsn) throws IOException {
-        try {
-            return Optional.of(entries.read(lsn)).filter(entry -> EntryTag.isOfNode(entry.tag()));
-        } catch (WalGapException e) {
-            return Optional.empty();
-        }
-    }
-
-    private static IOException missing(Backup backup, long lsn) {
-        return new IOException("that point needs entry " + lsn + ", which the node had deleted before backup "
-                + backup.id() + "; the nearest points are " + (lsn > 0 ? "--to-index " + (lsn - 1) + " and " : "")
-                + "--backup " + backup.id());
     }
 
     @Override

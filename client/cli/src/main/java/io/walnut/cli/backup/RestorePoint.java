@@ -14,7 +14,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The options that say what to restore. A mixin for {@code walnut restore}. */
+/** The options that say what to restore. A mixin for {@code walnut restore} and {@code walnut backup restore-log}. */
 public final class RestorePoint {
     @Mixin
     ArchiveOptions options;
@@ -38,6 +38,10 @@ public final class RestorePoint {
 
     @Spec(Spec.Target.MIXEE)
     CommandSpec spec;
+
+    boolean isGiven() {
+        return backup != null || index != null || time != null;
+    }
 
     /** Chooses the backups. Writes nothing. */
     public Restore open() throws IOException {

@@ -1,6 +1,7 @@
 package io.walnut.cli.cluster;
 
 import io.walnut.cli.backup.GracefulStop;
+import io.walnut.cli.backup.PackCopies;
 import io.walnut.cli.backup.SnapshotSources;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
@@ -20,6 +21,7 @@ import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.wal.WalIoException;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -53,6 +55,9 @@ import picocli.CommandLine.Spec;
 public final class CloneCommand implements Callable<Integer> {
     /** Only the entry with the members is written, and preparing a segment of the usual size would take most of the time. */
     private static final int SMALL_BYTES = 64 << 10;
+
+    private static final String TIER_LOCATION = "tier.location";
+    private static final String UNFINISHED = "cloning";
 
     private final Terminal terminal;
     private final BiFunction<NodeConfig, Path, RaftOptions> options;
@@ -141,10 +146,34 @@ public final class CloneCommand implements Callable<Integer> {
         Files.createDirectory(directory, OwnerOnly.directory(directory));
         try {
             // Without TLS, every user of this machine could read what the original protects.
-            List<NodeLayout> cluster =
-                    LocalCluster.write(directory, snapshot.nodeUsesTls() ? wanted.tls(directory) : wanted);
+            LocalCluster.Settings chosen = snapshot.nodeUsesTls() ? wanted.tls(directory) : wanted;
+            Path tier = directory.resolve("tier");
+            boolean localTier = snapshot.nodeIsTiered() && !settings.containsKey(TIER_LOCATION);
+            if (localTier) {
+                chosen = chosen.with(TIER_LOCATION, tier.toString());
+            }
+            List<NodeLayout> cluster = LocalCluster.write(directory, chosen);
+            if (localTier) {
+                Files.createDirectory(tier);
+            }
             requireLinkable(snapshot);
-            var _ = Parallel.map(cluster, node -> fill(node, snapshot.directory()));
+            List<Pack> packs = Parallel.map(cluster, node -> fill(node, snapshot.directory()))
+                    .getFirst();
+            if (!sharesPacks()) {
+                NodeConfig first = config(cluster.getFirst());
+                try (PackCopies copies = new PackCopies(
+                        first.tierStore(), first.groupId(), spec.commandLine().getErr())) {
+                    copies.copy(packs, snapshot::download);
+                    copies.keep();
+                }
+            }
+            for (NodeLayout node : cluster) {
+                Files.move(
+                        node.dataDirectory().resolve(UNFINISHED),
+                        node.dataDirectory().resolve("raft"),
+                        StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.syncDirectory(node.dataDirectory());
+            }
             Map<String, @Nullable Object> result = new LinkedHashMap<>();
             result.put("node", snapshot.node());
             result.put("index", snapshot.index());
@@ -171,21 +200,32 @@ public final class CloneCommand implements Callable<Integer> {
         }
     }
 
-    private Path fill(NodeLayout node, Path snapshot) throws IOException {
-        NodeConfig config;
+    /** Returns whether the user wants the clone to read the packs of the original in place. */
+    private boolean sharesPacks() {
+        return settings.containsKey(TIER_LOCATION) && "false".equalsIgnoreCase(settings.get("tier.copy-inherited"));
+    }
+
+    private NodeConfig config(NodeLayout node) {
         try {
-            config = NodeConfig.load(node.directory().resolve("walnut.yaml"), Map.of(), Map.of());
+            return NodeConfig.load(node.directory().resolve("walnut.yaml"), Map.of(), Map.of());
         } catch (ConfigException e) {
             throw new ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
         }
-        Path unfinished = node.dataDirectory().resolve("cloning");
+    }
+
+    /** Builds a member where its node does not find it yet, and returns the packs that it needs. */
+    private List<Pack> fill(NodeLayout node, Path snapshot) throws IOException {
         try (RestoredMember member = new RestoredMember(
-                options.apply(config, unfinished).withMaxEntryBytes(SMALL_BYTES).withSegmentBytes(SMALL_BYTES))) {
+                options.apply(config(node), node.dataDirectory().resolve(UNFINISHED))
+                        .withMaxEntryBytes(SMALL_BYTES)
+                        .withSegmentBytes(SMALL_BYTES))) {
             member.load(snapshot);
+            List<Pack> packs = member.neededPacks();
+            if (!sharesPacks()) {
+                member.adoptPacks();
+            }
             member.finish();
+            return packs;
         }
-        Path raft = Files.move(unfinished, node.dataDirectory().resolve("raft"), StandardCopyOption.ATOMIC_MOVE);
-        DurableFiles.syncDirectory(node.dataDirectory());
-        return raft;
     }
 }

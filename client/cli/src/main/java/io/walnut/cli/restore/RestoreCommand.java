@@ -2,6 +2,7 @@ package io.walnut.cli.restore;
 
 import io.walnut.cli.backup.DamagedBackupException;
 import io.walnut.cli.backup.GracefulStop;
+import io.walnut.cli.backup.PackCopies;
 import io.walnut.cli.backup.Restore;
 import io.walnut.cli.backup.RestorePoint;
 import io.walnut.cli.options.NewCluster;
@@ -102,14 +103,18 @@ public final class RestoreCommand implements Callable<Integer> {
         DurableFiles.deleteTree(scratch);
         Files.createDirectory(scratch, OwnerOnly.directory(scratch));
         Path raft = DataDirectory.raftIn(scratch);
-        long index = restore.into(Node.options(first, raft), scratch);
-        OwnerOnly.restrictTree(raft);
-        CriticalSection.run(() -> {
-            cluster.writeFiles(first);
-            Files.move(raft, data.raft(), StandardCopyOption.ATOMIC_MOVE);
-            DurableFiles.syncDirectory(directory);
-        });
-        return index;
+        try (PackCopies packs = new PackCopies(
+                first.tierStore(), first.groupId(), spec.commandLine().getErr())) {
+            long index = restore.into(Node.options(first, raft), scratch, packs);
+            OwnerOnly.restrictTree(raft);
+            CriticalSection.run(() -> {
+                cluster.writeFiles(first);
+                packs.keep();
+                Files.move(raft, data.raft(), StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.syncDirectory(directory);
+            });
+            return index;
+        }
     }
 
     /** Deletes the temporary files. If that leaves the directory without data, also undoes its creation. */

@@ -11,6 +11,8 @@ import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.Command;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +20,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
@@ -72,10 +75,15 @@ class RestoreTest {
         }
         BackupId id = new BackupId(Instant.EPOCH, 3);
         archive.location()
-                .put(Archive.BACKUPS + "/" + id, new Backup(id.toString(), "test", "", "n1", 0, files).encode());
+                .put(
+                        Archive.BACKUPS + "/" + id,
+                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of()).encode());
 
         try (Restore restore = new Restore(archive, archive.ids(), 2, null)) {
-            assertThatThrownBy(() -> restore.into(options, directory))
+            assertThatThrownBy(() -> restore.into(
+                            options,
+                            directory,
+                            new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter()))))
                     .hasMessageContainingAll("needs entry " + missing, "--backup " + id);
         }
     }

@@ -5,13 +5,20 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.grpc.GrpcServer;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.service.ImportOperations;
 import io.walnut.node.support.NodeReport;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Lists the services for operators. Their handlers run in virtual threads and may block. */
-public record AdminServices(RaftGroupNode group, NodeConfig config) implements GrpcServer.Cluster {
+public record AdminServices(
+        RaftGroupNode group,
+        NodeConfig config,
+        ImportOperations imports,
+        @Nullable ObjectStore tierStore) implements GrpcServer.Cluster {
     @Override
     public Optional<String> clientAddress(String nodeId) {
         return group.membership().clientAddress(nodeId);
@@ -21,7 +28,8 @@ public record AdminServices(RaftGroupNode group, NodeConfig config) implements G
     public List<BindableService> services(GrpcErrors errors, NodeMetrics metrics) {
         return List.of(
                 new AlarmService(group, errors),
-                new SnapshotService(group, config, errors),
+                new ImportService(imports, config, errors),
+                new SnapshotService(group, tierStore, config, errors),
                 new HashService(group, errors),
                 new MemberService(group, errors),
                 new StorageService(group, errors),

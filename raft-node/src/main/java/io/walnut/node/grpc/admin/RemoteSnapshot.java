@@ -7,11 +7,14 @@ import io.walnut.client.WalnutException;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.protocol.admin.v1.HoldSnapshotRequest;
 import io.walnut.protocol.admin.v1.HoldSnapshotResponse;
+import io.walnut.protocol.admin.v1.ReadPackRequest;
+import io.walnut.protocol.admin.v1.ReadPackResponse;
 import io.walnut.protocol.admin.v1.ReadSnapshotRequest;
 import io.walnut.protocol.admin.v1.ReleaseSnapshotRequest;
 import io.walnut.protocol.admin.v1.SnapshotServiceGrpc;
 import io.walnut.protocol.admin.v1.TakeSnapshotRequest;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -20,6 +23,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
+import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,6 +89,10 @@ public final class RemoteSnapshot implements AutoCloseable {
         return held.getTls();
     }
 
+    public boolean nodeIsTiered() {
+        return held.getTiered();
+    }
+
     /** The image, then the segments in order. */
     public List<SnapshotFile> files() {
         return held.getFilesList().stream()
@@ -110,6 +118,55 @@ public final class RemoteSnapshot implements AutoCloseable {
                 data.writeTo(out);
                 position += data.size();
             }
+        }
+    }
+
+    /**
+     * Reads a pack through the node, and verifies it.
+     *
+     * @throws PackUnavailableException if the pack is damaged, or the cluster has released it since the snapshot
+     */
+    public byte[] download(Pack pack) throws IOException, InterruptedException {
+        byte[] bytes = new byte[pack.bytes()];
+        int position = 0;
+        while (position < bytes.length) {
+            ReadPackResponse part = call(
+                    SnapshotServiceGrpc.getReadPackMethod(),
+                    ReadPackRequest.newBuilder()
+                            .setTerm(pack.id().term())
+                            .setNumber(pack.id().number())
+                            .setPosition(position)
+                            .build());
+            if (part.getReleased()) {
+                throw new PackUnavailableException(
+                        "the cluster has deleted " + pack.name()
+                                + " since the snapshot; run the command again, or raise tier.delete-delay",
+                        false);
+            }
+            if (part.getData().isEmpty() || part.getData().size() > bytes.length - position) {
+                break;
+            }
+            part.getData().copyTo(bytes, position);
+            position += part.getData().size();
+        }
+        CRC32C crc = new CRC32C();
+        crc.update(bytes);
+        if (position < bytes.length || (int) crc.getValue() != pack.crc32c()) {
+            throw new PackUnavailableException(
+                    "the archive is damaged: " + pack.name() + " does not match its checksum", true);
+        }
+        return bytes;
+    }
+
+    /** No node can provide a pack, because they all share one store. */
+    public static final class PackUnavailableException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        public final boolean damaged;
+
+        PackUnavailableException(String message, boolean damaged) {
+            super(message);
+            this.damaged = damaged;
         }
     }
 

@@ -4,6 +4,9 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.grpc.GrpcErrors;
+import io.walnut.node.objects.CorruptObjectException;
+import io.walnut.node.objects.MissingObjectException;
+import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotFile;
@@ -12,6 +15,8 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.admin.v1.HeldFile;
 import io.walnut.protocol.admin.v1.HoldSnapshotRequest;
 import io.walnut.protocol.admin.v1.HoldSnapshotResponse;
+import io.walnut.protocol.admin.v1.ReadPackRequest;
+import io.walnut.protocol.admin.v1.ReadPackResponse;
 import io.walnut.protocol.admin.v1.ReadSnapshotRequest;
 import io.walnut.protocol.admin.v1.ReadSnapshotResponse;
 import io.walnut.protocol.admin.v1.ReleaseSnapshotRequest;
@@ -20,17 +25,24 @@ import io.walnut.protocol.admin.v1.SnapshotServiceGrpc;
 import io.walnut.protocol.admin.v1.TakeSnapshotRequest;
 import io.walnut.protocol.admin.v1.TakeSnapshotResponse;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Takes snapshots, and lets backups read them. A caller names no path, and the node writes only to its own directory. */
 final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase {
+    private static final int PACK_PART_BYTES = 2 << 20;
+
     private final RaftGroupNode group;
+    private final @Nullable ObjectStore tierStore;
     private final NodeConfig config;
     private final GrpcErrors errors;
 
-    SnapshotService(RaftGroupNode group, NodeConfig config, GrpcErrors errors) {
+    SnapshotService(RaftGroupNode group, @Nullable ObjectStore tierStore, NodeConfig config, GrpcErrors errors) {
+        this.tierStore = tierStore;
         this.group = group;
         this.config = config;
         this.errors = errors;
@@ -62,6 +74,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
                     .setCompleteMs(completeMs)
                     .setTimeMs(held.time().toEpochMilli())
                     .setDirectory(held.directory().toString())
+                    .setTiered(tierStore != null)
                     .setTls(config.security().tls().isPresent());
             for (SnapshotFile file : held.files()) {
                 response.addFiles(HeldFile.newBuilder()
@@ -93,6 +106,43 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
                     .setData(UnsafeByteOperations.unsafeWrap(held.read(file, position)))
                     .build();
         });
+    }
+
+    @Override
+    public void readPack(ReadPackRequest request, StreamObserver<ReadPackResponse> client) {
+        errors.answer(client, () -> {
+            if (request.getTerm() < 0 || request.getNumber() < 0 || request.getPosition() < 0) {
+                throw ServiceException.invalid("the id of a pack and the position in it must not be negative");
+            }
+            return readPack(new PackId(request.getTerm(), request.getNumber()), request.getPosition());
+        });
+    }
+
+    private ReadPackResponse readPack(PackId id, int position) throws ServiceException {
+        ReadPackResponse released =
+                ReadPackResponse.newBuilder().setReleased(true).build();
+        PackUsage usage = group.logs().pages().index().archive().pack(id).orElse(null);
+        if (usage == null) {
+            return released;
+        }
+        if (tierStore == null) {
+            throw ServiceException.refused(
+                    "node " + config.nodeId() + " cannot read archived records; set its tier.location");
+        }
+        try {
+            byte[] part = tierStore.get(usage.pack().name(), position, PACK_PART_BYTES);
+            return ReadPackResponse.newBuilder()
+                    .setData(UnsafeByteOperations.unsafeWrap(part))
+                    .build();
+        } catch (MissingObjectException | CorruptObjectException e) {
+            if (usage.isUnused()) {
+                return released;
+            }
+            throw ServiceException.of(Code.CHECKSUM_MISMATCH, "the archive is damaged: " + e.getMessage());
+        } catch (IOException e) {
+            throw ServiceException.unavailable(
+                    "node " + config.nodeId() + " cannot read archived records: " + e.getMessage());
+        }
     }
 
     @Override

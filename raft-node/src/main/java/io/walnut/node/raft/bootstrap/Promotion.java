@@ -1,6 +1,7 @@
 package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
@@ -80,12 +81,16 @@ public final class Promotion {
 
     private static void appendMembers(Path group, RaftOptions to) throws IOException {
         try (Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
-            appendMembers(wal, to);
+            appendMembers(wal, to, "");
         }
     }
 
-    /** Durably ends the log with an entry that names the members of the new cluster. */
-    static void appendMembers(Wal wal, RaftOptions to) throws IOException {
+    /**
+     * Durably ends the log with an entry that names the members of the new cluster.
+     *
+     * @param history its history id, or empty to let its first leader choose one
+     */
+    static void appendMembers(Wal wal, RaftOptions to, String history) throws IOException {
         RaftConfigurationProto.Builder members = RaftConfigurationProto.newBuilder();
         RaftGroup.valueOf(
                         RaftGroupId.valueOf(to.groupId()),
@@ -93,6 +98,8 @@ public final class Promotion {
                                 .map(peer -> RaftPeer.newBuilder()
                                         .setId(peer.id())
                                         .setAddress(peer.host() + ":" + peer.port())
+                                        .setAdminAddress(
+                                                history.isEmpty() ? "" : HistoryId.attributes(history, wal.endLsn()))
                                         .build())
                                 .toList())
                 .getPeers()

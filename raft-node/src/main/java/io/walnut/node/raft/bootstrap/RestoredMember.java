@@ -14,10 +14,12 @@ import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 import java.util.stream.Gatherers;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
@@ -41,6 +43,7 @@ public final class RestoredMember implements AutoCloseable {
     private final Path group;
     private final Wal wal;
     private final LogsState state;
+    private String history = "";
 
     public RestoredMember(RaftOptions member) throws IOException {
         this.member = member;
@@ -75,10 +78,28 @@ public final class RestoredMember implements AutoCloseable {
         }
     }
 
+    /** Returns the packs in which the logs have records. */
+    public List<Pack> neededPacks() {
+        return state.index().archive().neededPacks();
+    }
+
+    /** Returns the history id of a cluster that has called {@link #adoptPacks}. The id of its group is new and random, so it can serve. */
+    public static String historyOf(UUID groupId) {
+        return groupId.toString();
+    }
+
+    /** Makes the new cluster read its own copies of the {@link #neededPacks}, which must exist before it starts. */
+    public void adoptPacks() throws IOException {
+        if (state.index().archive().packCount() > 0) {
+            history = historyOf(member.groupId());
+            append(new Command.AdoptPacks(history));
+        }
+    }
+
     /** Aborts the open transactions, forgets all transactional ids, and adds the new members, a snapshot and the term. Durable on return. */
     public void finish() throws IOException {
         forgetTransactionalIds();
-        Promotion.appendMembers(wal, member);
+        Promotion.appendMembers(wal, member, history);
         long term = EntryTag.term(wal.tag(index()));
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();

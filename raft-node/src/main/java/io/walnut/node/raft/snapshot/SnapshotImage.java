@@ -5,6 +5,9 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.ImagePacks;
+import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -146,6 +149,18 @@ public record SnapshotImage(
     public static SnapshotImage load(Path file, ReplicatedState target) throws IOException {
         try (FileChannel channel = FileChannel.open(file)) {
             return load(file, channel, target);
+        }
+    }
+
+    /** Returns the packs that the state knows. Needs little heap. */
+    public static List<PackUsage> packs(Path file) throws IOException {
+        try (FileChannel channel = FileChannel.open(file)) {
+            DataInputStream in = verified(file, channel);
+            SnapshotImage _ = parseHeader(in);
+            return ImagePacks.read(in);
+        } catch (MalformedException e) {
+            throw new IOException(
+                    "cannot read the snapshot: " + e.getMessage() + "; use the Walnut that the node runs", e);
         }
     }
 

@@ -1,0 +1,178 @@
+package io.walnut.cli.backup;
+
+import com.google.common.base.Throwables;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.raft.snapshot.SnapshotImage;
+import io.walnut.node.raft.state.LogsState;
+import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.read.ArchiveReader;
+import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogSeries;
+import io.walnut.wal.logs.TransactionInfo;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** The logs at a point of the backups. Downloads the index, but a segment or a part of a pack only when a read needs it. Not thread-safe. */
+final class BackupState implements AutoCloseable {
+    private static final long HEAP_BATCHES = 500_000;
+    private static final int MAINTAIN_EVERY = 1024;
+    private static final int PAGE_BYTES = 1 << 20;
+    private static final int PAGE_RECORDS = 16_384;
+    private static final long CACHE_BYTES = 16 << 20;
+    /** Longer than all attempts of a request together. */
+    private static final Duration READ_TIMEOUT = Duration.ofMinutes(15);
+
+    private final Archive archive;
+    private final Path directory;
+    private final LogsState state;
+    private final BackupEntries entries;
+    /** The backups that hold the entries, by the last entry that is taken from each. */
+    private final NavigableMap<Long, Backup> backups = new TreeMap<>();
+
+    private @Nullable ArchiveReader archived;
+
+    /** @param directory a new directory, which closing deletes */
+    BackupState(Archive archive, Path directory) throws IOException {
+        this.archive = archive;
+        this.directory = Files.createDirectories(directory);
+        this.state = new LogsState(directory, HEAP_BATCHES);
+        this.entries = new BackupEntries(archive, directory);
+    }
+
+    void load(Backup backup) throws IOException, InterruptedException {
+        Path image = archive.fetch(backup.imageAndIndexFiles(), directory.resolve("snapshot"))
+                .getFirst();
+        backups.put(SnapshotImage.load(image, state).index(), backup);
+    }
+
+    /** Applies the entries of a later backup, up to {@code index}. */
+    void replay(Backup later, long index) throws IOException, InterruptedException {
+        while (index() < index) {
+            apply(later, next(later));
+        }
+    }
+
+    /** Applies the entries of a later backup that precede the deletion of a log. Returns false if the backup lacks some of them. */
+    boolean replayUntilDeleted(Backup later, LogInfo log) throws IOException, InterruptedException {
+        try {
+            for (Optional<ByteBuffer> command = next(later);
+                    command.isEmpty() || !deletes(command.get(), log);
+                    command = next(later)) {
+                apply(later, command);
+            }
+            return true;
+        } catch (BackupEntries.MissingEntryException e) {
+            return false;
+        }
+    }
+
+    private static boolean deletes(ByteBuffer command, LogInfo log) throws IOException {
+        return switch (BackupEntries.decode(command.duplicate())) {
+            case Command.Delete(String name, long id) ->
+                name.equals(log.name()) && (id == Command.ANY_LOG || id == log.id());
+            case Command.DeleteSeries(LogSeries series) ->
+                series.count() == 0
+                        ? series.name().equals(log.name())
+                        : IntStream.range(0, series.count())
+                                .anyMatch(number -> log.name().equals(series.name() + "/" + number));
+            default -> false;
+        };
+    }
+
+    private Optional<ByteBuffer> next(Backup later) throws IOException, InterruptedException {
+        return EntryBytes.command(entries.read(later, index() + 1).payload());
+    }
+
+    private void apply(Backup later, Optional<ByteBuffer> command) throws IOException {
+        long lsn = index() + 1;
+        command.ifPresent(bytes -> state.apply(lsn, bytes));
+        backups.values().removeIf(backup -> backup.id().equals(later.id()));
+        backups.put(lsn, later);
+        if (lsn % MAINTAIN_EVERY == 0) {
+            while (state.maintain(Long.MAX_VALUE)) {}
+        }
+    }
+
+    /** Aborts the open transactions, as a restore of the whole cluster does. Reads may begin afterwards. */
+    void finish() {
+        long lsn = index();
+        for (TransactionInfo known : logs().transactions()) {
+            if (known.status() == TransactionInfo.Status.OPEN) {
+                ByteBuffer _ =
+                        state.apply(++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
+            }
+        }
+        archived =
+                new ArchiveReader(new BackupPacks(archive, List.copyOf(backups.values())), CACHE_BYTES, READ_TIMEOUT);
+    }
+
+    /** Returns the last entry, or -1. */
+    long index() {
+        return backups.isEmpty() ? -1 : backups.lastKey();
+    }
+
+    /** Returns the backup that holds the last entry. */
+    Backup backup() {
+        return backups.lastEntry().getValue();
+    }
+
+    LogIndex logs() {
+        return state.index();
+    }
+
+    /** Reads a page at an offset below the end of the log. */
+    RecordPage read(LogInfo log, long offset) throws IOException {
+        try {
+            return new PageReader(this::logs, this::command, Objects.requireNonNull(archived))
+                    .read(log.id(), new PageReader.Query(offset, log.endOffset(), PAGE_RECORDS, PAGE_BYTES, null))
+                    .filter(page -> page.nextOffset() > offset)
+                    .orElseThrow(() -> new DamagedBackupException("the index has no batch there"));
+        } catch (IOException e) {
+            String message =
+                    "cannot read offset " + offset + " of log '" + log.name() + "' from the backup: " + e.getMessage();
+            throw Throwables.getCausalChain(e).stream().anyMatch(DamagedBackupException.class::isInstance)
+                    ? new DamagedBackupException(message)
+                    : new IOException(message, e);
+        }
+    }
+
+    private ByteBuffer command(long lsn) throws IOException {
+        try {
+            return EntryBytes.command(entries.read(
+                                    Objects.requireNonNull(backups.ceilingEntry(lsn))
+                                            .getValue(),
+                                    lsn)
+                            .payload())
+                    .orElseThrow(() -> new DamagedBackupException("entry " + lsn + " holds no command"));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("interrupted");
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (state;
+                entries) {
+            if (archived != null) {
+                archived.close();
+            }
+        }
+        DurableFiles.deleteTree(directory);
+    }
+}

@@ -1,0 +1,269 @@
+package io.walnut.node;
+
+import static io.walnut.node.BackupTest.json;
+import static io.walnut.node.BackupTest.run;
+import static io.walnut.node.LogContractTest.record;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.contentOf;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.hash.Hashing;
+import io.walnut.client.Header;
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.node.batch.RecordPage;
+import io.walnut.node.grpc.admin.RemoteImport;
+import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code walnut backup restore-log}, against three nodes in this process. */
+@Tag("full")
+class RestoreLogTest {
+    private static Members cluster;
+    private static Walnut walnut;
+    private static Path audit;
+
+    @TempDir
+    Path backups;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        cluster = new Members(3);
+        audit = Files.createDirectory(directory.resolve("audit"));
+        for (int n = 1; n <= 3; n++) {
+            cluster.start(
+                    n,
+                    cluster.config(
+                            n,
+                            "test",
+                            directory.resolve("n" + n),
+                            Map.of(
+                                    "raft.election-timeout",
+                                    "3s",
+                                    "index.heap-batches",
+                                    "200",
+                                    "audit.file",
+                                    audit.resolve("n" + n).toString())));
+        }
+        cluster.awaitReady();
+        walnut = Walnut.connect(cluster.endpoints());
+    }
+
+    @AfterAll
+    static void stop() {
+        walnut.close();
+        cluster.close();
+    }
+
+    private JsonNode backUp() throws IOException {
+        return json("backup", "create", backups, "--endpoints", cluster.endpoints());
+    }
+
+    private String restore(int exitCode, String log, String name, String... more) {
+        return run(
+                exitCode,
+                Stream.concat(
+                                Stream.of(
+                                        "backup",
+                                        "restore-log",
+                                        backups,
+                                        log,
+                                        "--as",
+                                        name,
+                                        "--endpoints",
+                                        cluster.endpoints()),
+                                Stream.of(more))
+                        .toArray());
+    }
+
+    /** Returns all that a restore promises to keep of each record. */
+    static List<String> content(Walnut client, String log) {
+        List<String> records = new ArrayList<>();
+        try (LogReader reader = client.read(log, client.describe(log).startOffset())) {
+            for (StoredRecord stored : reader) {
+                records.add(List.of(
+                                stored.offset(),
+                                stored.key().map(Arrays::toString),
+                                Arrays.hashCode(stored.value()),
+                                stored.headers().stream()
+                                        .map(header -> header.name() + Arrays.toString(header.value()))
+                                        .toList(),
+                                stored.isDelete(),
+                                stored.record().timeToLive(),
+                                stored.record().time().orElse(stored.timestamp()))
+                        .toString());
+            }
+        }
+        return records;
+    }
+
+    private static Record keyed(Object key) {
+        return Record.of(key.toString().getBytes(UTF_8), "secret".getBytes(UTF_8));
+    }
+
+    @Test
+    void aDeletedLogReturnsWithItsOffsetsGapsCursorsAndSettings() throws Exception {
+        walnut.createLog(
+                "state",
+                LogSettings.KEEP_ALL
+                        .withCompactByKey(true)
+                        .withCompression(LogSettings.Compression.ZSTD)
+                        .withMaxAge(Duration.ofDays(9))
+                        .withMaxRecordBytes(5000));
+        walnut.append(
+                "state",
+                IntStream.range(0, 1000)
+                        .mapToObj(i -> keyed(i % 2 == 0 ? "hot" : i))
+                        .toArray(Record[]::new));
+        walnut.append(
+                "state",
+                keyed("full").withHeaders(Header.of("h", new byte[] {1})).withTime(Instant.ofEpochSecond(7)),
+                keyed("expiring").withTimeToLive(Duration.ofDays(1)),
+                Record.delete(new byte[] {'9'}),
+                keyed("expired").withTime(Instant.ofEpochSecond(7)).withTimeToLive(Duration.ofSeconds(1)));
+        walnut.compact("state");
+        walnut.trim("state", 5);
+        walnut.commitCursor("state", "billing", 700);
+        walnut.fence("state", 3);
+        walnut.seal("state");
+        List<String> records = content(walnut, "state");
+        var before = walnut.details("state");
+        assertThat(before.compactedRecords()).isGreaterThan(490);
+        backUp();
+        walnut.delete("state");
+
+        restore(0, "state", "state-again");
+        var after = walnut.details("state-again");
+        assertThat(content(walnut, "state-again")).isEqualTo(records);
+        assertThat(List.of(after.log().startOffset(), after.log().endOffset(), after.writerEpoch()))
+                .containsExactly(5L, 1004L, 3L);
+        assertThat(after.log().sealed()).isTrue();
+        assertThat(after.settings()).isEqualTo(before.settings());
+        assertThat(walnut.cursor("state-again", "billing")).hasValue(700);
+        assertThat(restore(1, "state", "state-again")).contains("overwrites nothing");
+        run(0, "cluster", "hash", "--endpoints", cluster.endpoints());
+        Members.await("the audit log has the import", () -> audited().contains("to_offset: 1004"));
+        assertThat(audited()).doesNotContain("secret");
+    }
+
+    private static String audited() {
+        return Stream.of("n1", "n2", "n3")
+                .map(node -> contentOf(audit.resolve(node).toFile()))
+                .collect(Collectors.joining());
+    }
+
+    @Test
+    void theDefaultIsTheStateJustBeforeTheDeletion() throws Exception {
+        walnut.createLog("neighbour");
+        walnut.createLog("orders");
+        walnut.append("orders", record("a"));
+        String first = backUp().get("id").asText();
+        walnut.append("neighbour", Record.of(new byte[900_000])); // keeps the next segment from the cleaner
+        walnut.append("orders", record("b"));
+        walnut.delete("orders");
+        backUp();
+
+        restore(0, "orders", "orders");
+        restore(0, "orders", "orders-earlier", "--backup", first);
+        walnut.append("orders", record("c"));
+        assertThat(LogContractTest.values(walnut.read("orders", 0))).containsExactly("a", "b", "c");
+        assertThat(LogContractTest.values(walnut.read("orders-earlier", 0))).containsExactly("a");
+        assertThat(restore(1, "odrers", "unused")).contains("no backup has a log 'odrers'");
+        assertThat(restore(1, "orders", "neighbour")).contains("overwrites nothing");
+        assertThat(walnut.list("unused")).isEmpty();
+    }
+
+    @Test
+    void aFailedRestoreKeepsWritersOutAndContinuesWhereItStopped() throws Exception {
+        walnut.createLog("large");
+        walnut.append("large", Record.of(new byte[1 << 20]), record("small"));
+        String first = backUp().get("id").asText();
+        walnut.append("large", record("first order"));
+        backUp();
+        Path block = BackupTest.damageBelow(backups);
+
+        assertThat(restore(7, "large", "copy")).contains("offset 2", "unfinished");
+        assertThat(walnut.describe("copy").endOffset()).isEqualTo(2);
+        assertThatThrownBy(() -> walnut.append("copy", record("intruder"))).isInstanceOf(WalnutException.Fenced.class);
+        assertThat(restore(1, "large", "copy", "--backup", first))
+                .contains("unfinished restore of another log or point");
+
+        String index = json("backup", "ls", backups).at("/1/index").asText();
+        Files.writeString(block, Files.readString(block, ISO_8859_1).replace("girst order", "first order"), ISO_8859_1);
+        backUp();
+        assertThat(new ObjectMapper()
+                        .readTree(restore(0, "large", "copy", "--to-index", index))
+                        .get("copied_records")
+                        .asInt())
+                .isOne();
+        assertThat(content(walnut, "copy")).isEqualTo(content(walnut, "large"));
+    }
+
+    @Test
+    void repeatedCallsAddNothingAndWrongCallsAreRefused() {
+        long start = 1L << 40;
+        RemoteImport target =
+                new RemoteImport(walnut.admin(), "raw", walnut.createLog("raw").id(), 99);
+        byte[] bytes = RecordBatch.newBuilder()
+                .addRecords(io.walnut.protocol.v1.Record.newBuilder())
+                .build()
+                .toByteArray();
+        int crc = Hashing.crc32c().hashBytes(bytes).asInt();
+        RecordPage page = page(start, bytes, crc, start + 3);
+
+        assertThatThrownBy(() -> target.add(0, page)).hasMessageContaining("is not reserved");
+        target.begin();
+        target.begin();
+        assertThatThrownBy(() -> target.add(1, page)).hasMessageContaining("which ends at 0");
+        assertThatThrownBy(() -> target.add(0, page(start, bytes, crc, start)))
+                .hasMessageContaining("found a batch at offset");
+        assertThatThrownBy(() -> target.add(0, page(start, bytes, crc + 1, start + 1)))
+                .hasMessageContaining("checksum");
+        assertThatThrownBy(() -> target.add(0, RecordPage.empty(Long.MAX_VALUE)))
+                .hasMessageContaining("expected at most");
+        target.add(0, page);
+        target.add(0, page);
+        assertThatThrownBy(() -> target.finish(start, 0)).isInstanceOf(WalnutException.OffsetMismatch.class);
+        target.finish(start + 3, 0);
+        walnut.append("raw", record("next"));
+        target.finish(start + 3, 0);
+        assertThatThrownBy(target::begin).isInstanceOf(WalnutException.OffsetMismatch.class);
+        assertThat(content(walnut, "raw"))
+                .satisfiesExactly(
+                        one -> assertThat(one).startsWith("[" + start + ","),
+                        one -> assertThat(one).startsWith("[" + (start + 3) + ","));
+    }
+
+    private static RecordPage page(long offset, byte[] batch, int crc32c, long nextOffset) {
+        return new RecordPage(
+                List.of(new RecordPage.Run(offset, 1, 5, ByteBuffer.wrap(batch), crc32c)),
+                OffsetRanges.NONE,
+                nextOffset);
+    }
+}

@@ -1,0 +1,255 @@
+package io.walnut.node;
+
+import static io.walnut.node.BackupTest.json;
+import static io.walnut.node.BackupTest.run;
+import static io.walnut.node.RestoreLogTest.content;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.common.hash.Hashing;
+import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.node.config.NodeConfig;
+import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.objects.ObjectStores;
+import io.walnut.node.raft.vote.DurableFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Backups, restores and clones of a node whose log "orders" is archived in an encrypted directory. */
+@Tag("full")
+class TieredBackupTest {
+    @TempDir
+    Path directory;
+
+    private final Random random = new Random(1);
+    private Path backups;
+    private Path tier;
+    private Map<String, String> settings;
+    private Members source;
+    private Walnut walnut;
+
+    @BeforeEach
+    void prepare() throws Exception {
+        backups = directory.resolve("backups");
+        tier = Files.createDirectory(directory.resolve("tier"));
+        run(0, "key-file", "create", directory.resolve("keys.json"));
+        settings = new HashMap<>(Map.of(
+                "tier.location",
+                tier.toString(),
+                "tier.encryption.key-file",
+                directory.resolve("keys.json").toString(),
+                "tier.interval",
+                "20ms",
+                "tier.max-delay",
+                "50ms",
+                "wal.segment-size",
+                "16MiB"));
+        source = new Members(1);
+        walnut = Walnut.connect(source.endpoints());
+    }
+
+    private void start(String deleteDelay) throws Exception {
+        settings.put("tier.delete-delay", deleteDelay);
+        source.start(1, source.config(1, "test", directory.resolve("n1"), settings));
+
+        walnut.createLog("orders");
+    }
+
+    @AfterEach
+    void stop() {
+        walnut.close();
+        source.close();
+    }
+
+    private Record randomRecord(int bytes) {
+        byte[] value = new byte[bytes];
+        random.nextBytes(value);
+        return Record.of(value);
+    }
+
+    /** Appends records, and has them archived together. */
+    private void archive(Walnut client, int count, int bytes) throws InterruptedException {
+        client.alter("orders", LogSettings.KEEP_ALL);
+        for (int i = 0; i < count; i++) {
+            client.append("orders", randomRecord(bytes));
+        }
+        long end = client.alter("orders", LogSettings.UNCHANGED.withKeepLocal(Duration.ofMillis(1)))
+                .log()
+                .endOffset();
+        Members.await("the log is archived", () -> client.details("orders").archivedEndOffset() == end);
+    }
+
+    private JsonNode backUp() throws IOException {
+        return json("backup", "create", backups, "--endpoints", source.endpoints());
+    }
+
+    private String restore(int exitCode, Members target, Map<String, String> keys, String... more) {
+        List<Object> arguments = new ArrayList<>(
+                List.of("restore", backups, "--dir", directory.resolve("restored"), "--peers", target.peers()));
+        keys.forEach((key, value) -> arguments.add("--set=" + key + "=" + value));
+        arguments.addAll(List.of(more));
+        return run(exitCode, arguments.toArray());
+    }
+
+    /** Returns the folder with the packs of the new cluster. */
+    private Path restoreAndStart(Members target, String... more) throws Exception {
+        JsonNode restored = new ObjectMapper().readTree(restore(0, target, settings, more));
+        int n = 0;
+        for (JsonNode file : restored.get("files")) {
+            target.start(++n, NodeConfig.load(Path.of(file.asText()), Map.of(), Map.of()));
+        }
+        target.awaitReady();
+        return tier.resolve("packs", restored.get("cluster").asText());
+    }
+
+    private static List<Path> filesIn(Path folder) {
+        return Stream.of(folder.toFile().list()).sorted().map(folder::resolve).toList();
+    }
+
+    @Test
+    void packsAreCopiedOnceAndOutliveTheirStore() throws Exception {
+        start("1h");
+        archive(walnut, 5, 1_000_000);
+        List<String> records = content(walnut, "orders");
+        assertThat(backUp().get("copied_bytes").asLong()).isGreaterThan(5_000_000);
+        walnut.commitCursor("orders", "billing", 1);
+        DurableFiles.deleteTree(tier.resolve("packs"));
+        backUp(); // would fail if it read a pack again
+        run(0, "backup", "prune", backups, "--keep=1");
+        run(0, "backup", "verify", backups);
+        source.stopAll();
+
+        try (Members target = new Members(3);
+                Walnut client = Walnut.connect(target.endpoints())) {
+            assertThat(restore(1, target, Map.of("wal.segment-size", "16MiB"))).contains("--set tier.location");
+            assertThat(directory.resolve("restored")).doesNotExist();
+            Path own = restoreAndStart(target);
+            target.stop(1);
+            assertThat(content(client, "orders")).isEqualTo(records);
+
+            run(0, "backup", "restore-log", backups, "orders", "--as=again", "--endpoints", target.endpoints());
+            Members.await(
+                    "the new log is archived", () -> client.details("again").archivedEndOffset() == 5);
+            assertThat(content(client, "again")).isEqualTo(records);
+            assertThat(filesIn(tier.resolve("packs"))).containsExactly(own);
+        }
+    }
+
+    @Test
+    void aRestoredClusterAndItsSourceShareALocationButNoObject() throws Exception {
+        start("100ms");
+        archive(walnut, 1, 1000);
+        List<String> records = content(walnut, "orders");
+        Path original = filesIn(tier.resolve("packs")).getFirst();
+        List<Path> packs = filesIn(original);
+        backUp();
+
+        try (Members target = new Members(1);
+                Walnut client = Walnut.connect(target.endpoints())) {
+            Path own = restoreAndStart(target);
+            assertThat(content(client, "orders")).isEqualTo(records);
+            client.delete("orders");
+            Members.await("the copies are deleted", () -> filesIn(own).isEmpty());
+        }
+        assertThat(filesIn(original)).isEqualTo(packs).isNotEmpty();
+
+        Path clone = directory.resolve("clone");
+        String endpoints = json(
+                        "cluster",
+                        "clone",
+                        clone,
+                        "--nodes=2",
+                        "--endpoints",
+                        source.endpoints(),
+                        "--set=wal.segment-size=16MiB")
+                .get("endpoints")
+                .asText();
+        walnut.delete("orders");
+        Members.await("the originals are deleted", () -> filesIn(original).isEmpty());
+        try (Members copy = new Members(2);
+                Walnut client = Walnut.connect(endpoints)) {
+            for (int n = 1; n <= 2; n++) {
+                copy.start(n, NodeConfig.load(clone.resolve("n" + n, "walnut.yaml"), Map.of(), Map.of()));
+            }
+            assertThat(content(client, "orders")).isEqualTo(records);
+        }
+    }
+
+    @Test
+    void aPointBetweenBackupsGetsAPackThatNeitherOfThemUses() throws Exception {
+        start("1h");
+        backUp();
+        walnut.createLog("local");
+        walnut.append("local", randomRecord(900_000)); // keeps the segment with the following entries
+        archive(walnut, 1, 1000);
+        List<String> records = content(walnut, "orders");
+        walnut.commitCursor("orders", "billing", 1);
+        long index = walnut.status().appliedIndex();
+        walnut.delete("orders");
+        backUp();
+        source.stopAll();
+        DurableFiles.deleteTree(tier.resolve("packs"));
+
+        try (Members target = new Members(1);
+                Walnut client = Walnut.connect(target.endpoints())) {
+            assertThat(restoreAndStart(target, "--to-index=" + index)).isNotEmptyDirectory();
+            assertThat(content(client, "orders")).isEqualTo(records);
+        }
+        try (Members untiered = new Members(1);
+                Walnut client = Walnut.connect(untiered.endpoints())) {
+            untiered.startAll(directory.resolve("untiered"));
+            run(0, "backup", "restore-log", backups, "orders", "--as=orders", "--endpoints", untiered.endpoints());
+            assertThat(content(client, "orders")).isEqualTo(records);
+        }
+    }
+
+    @Test
+    void aDamagedPackFailsABackupAndADamagedBlockFailsARestore() throws Exception {
+        start("1h");
+        archive(walnut, 3, 500_000);
+        archive(walnut, 1, 1000);
+        String name = tier.relativize(
+                        filesIn(filesIn(tier.resolve("packs")).getFirst()).getLast())
+                .toString();
+        byte[] pack;
+        try (ObjectStore store = ObjectStores.open(
+                source.config(1, "test", directory, settings).tierStore().orElseThrow())) {
+            pack = store.get(name).orElseThrow();
+            store.put(name, new byte[pack.length]);
+            assertThat(run(7, "backup", "create", backups, "--endpoints", source.endpoints()))
+                    .contains("the archive is damaged", name);
+            store.delete(name);
+            assertThat(run(7, "backup", "create", backups, "--endpoints", source.endpoints()))
+                    .contains("the archive is damaged", name);
+            assertThat(json("backup", "ls", backups)).isEmpty();
+            store.put(name, pack);
+        }
+        backUp();
+        Files.delete(backups.resolve("blocks", Hashing.sha256().hashBytes(pack).toString()));
+        run(7, "backup", "verify", backups);
+        run(7, "backup", "restore-log", backups, "orders", "--as=again", "--endpoints", source.endpoints());
+        Path other = Files.createDirectory(directory.resolve("other"));
+        try (Members target = new Members(1)) {
+            restore(7, target, Map.of("tier.location", other.toString(), "wal.segment-size", "16MiB"));
+        }
+        assertThat(filesIn(other.resolve("packs")).getFirst())
+                .as("the first pack was removed again")
+                .isEmptyDirectory();
+    }
+}
