@@ -2,9 +2,7 @@ package io.walnut.client;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -13,31 +11,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The work of a {@link Worker} on one log under one lease. Any failure ends it. That settles unknown outcomes, too: the next lease
- * fences every attempt of this one, and says where the cursor is. Thread-safe.
+ * The work of a {@link Worker} on one log under one lease. Any failure that {@link BatchProcessor} throws ends it. That settles
+ * unknown outcomes, too: the next lease fences every attempt of this one, and says where the cursor is. Thread-safe.
  */
 final class LeasedLog {
     private static final int MAX_BATCH_BYTES = 1 << 20;
 
     private final Walnut walnut;
     private final CursorLease lease;
-    private final Worker.Handler handler;
-    private final int maxRecords;
+    private final BatchProcessor.Options options;
+    private final BatchProcessor processor;
     private final Consumer<Throwable> onFailure;
     private final CountDownLatch ended = new CountDownLatch(1);
     private final CountDownLatch stopped = new CountDownLatch(1);
     private volatile @Nullable LogReader reader;
 
-    /** Where the cursor is. Used only by the thread that processes the log. */
-    private long cursor;
-
-    LeasedLog(Walnut walnut, CursorLease lease, Worker.Handler handler, int maxRecords, Consumer<Throwable> onFailure) {
+    LeasedLog(Walnut walnut, CursorLease lease, BatchProcessor.Options options, Consumer<Throwable> onFailure) {
         this.walnut = walnut;
         this.lease = lease;
-        this.handler = handler;
-        this.maxRecords = maxRecords;
+        this.options = options;
         this.onFailure = onFailure;
-        this.cursor = lease.offset();
+        this.processor = new BatchProcessor(walnut, lease, options, stopped, onFailure);
     }
 
     void start() {
@@ -46,6 +40,7 @@ final class LeasedLog {
 
     private void run() {
         try {
+            options.listener().assigned(name(), lease.offset());
             while (isWorking()) {
                 follow();
             }
@@ -53,24 +48,27 @@ final class LeasedLog {
             onFailure.accept(e);
         } finally {
             stop();
+            reportLost();
             release();
         }
     }
 
     private void follow() throws Exception {
-        try (LogReader tail = walnut.tail(name(), cursor)) {
+        try (LogReader tail = walnut.tail(name(), processor.cursor())) {
             reader = tail;
             while (isWorking()) {
                 List<StoredRecord> records = new ArrayList<>();
                 try {
                     take(tail, records);
                 } catch (WalnutException.OffsetTrimmed e) {
-                    process(records);
-                    commit(List.of(), e.startOffset());
-                    onFailure.accept(e);
+                    processor.process(records);
+                    if (isWorking()) {
+                        processor.skipTo(e.startOffset());
+                        onFailure.accept(e);
+                    }
                     return;
                 }
-                process(records);
+                processor.process(records);
                 if (tail.isAtEnd()) {
                     stopped.await(); // a sealed log stays leased, or the workers would keep taking it
                 }
@@ -84,41 +82,18 @@ final class LeasedLog {
         for (StoredRecord record = tail.next(); record != null; record = tail.poll(Duration.ZERO)) {
             records.add(record);
             bytes += record.record().contentBytes();
-            if (records.size() == maxRecords || bytes >= MAX_BATCH_BYTES) {
+            if (records.size() == options.maxRecords() || bytes >= MAX_BATCH_BYTES) {
                 return;
             }
         }
     }
 
-    private void process(List<StoredRecord> records) throws Exception {
-        if (!records.isEmpty()) {
-            long next = records.get(records.size() - 1).offset() + 1;
-            commit(
-                    joined(Objects.requireNonNull(
-                            handler.process(name(), records),
-                            "the handler returned null; expected a list, which may be empty")),
-                    next);
+    private void reportLost() {
+        try {
+            options.listener().lost(name());
+        } catch (RuntimeException | Error e) {
+            onFailure.accept(e);
         }
-    }
-
-    private void commit(List<LogAppend> results, long next) {
-        walnut.appendAll(
-                results, CursorMove.of(name(), lease.cursor(), cursor, next).under(lease));
-        cursor = next;
-    }
-
-    private static List<LogAppend> joined(List<LogAppend> appends) {
-        record Target(String log, AppendCondition condition) {}
-        Map<Target, List<Record>> records = new LinkedHashMap<>();
-        for (LogAppend append : appends) {
-            if (!append.records().isEmpty()) {
-                records.computeIfAbsent(new Target(append.log(), append.condition()), target -> new ArrayList<>())
-                        .addAll(append.records());
-            }
-        }
-        List<LogAppend> joined = new ArrayList<>();
-        records.forEach((target, all) -> joined.add(new LogAppend(target.log(), target.condition(), all)));
-        return joined;
     }
 
     private void release() {
@@ -143,7 +118,7 @@ final class LeasedLog {
         });
     }
 
-    /** Takes no more records. The lease is released when the results of those already taken are stored. */
+    /** Takes no more records. The lease is released when the results of a running handler are stored. */
     void stop() {
         stopped.countDown();
         LogReader open = reader;

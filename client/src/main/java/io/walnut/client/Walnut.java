@@ -105,6 +105,11 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         return new NamedLog(this, LogNames.check(name));
     }
 
+    /** Returns the partitions {@code NAME/0}, {@code NAME/1} and so on, without checking that they exist. */
+    public PartitionedLog partitioned(String name) {
+        return new PartitionedLog(this, name);
+    }
+
     // ---- Appending
 
     /**
@@ -576,7 +581,17 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      */
     public Worker.Builder worker(String group, Collection<String> logs) {
         cluster.transport().checkOpen();
-        return new Worker.Builder(this, group, logs);
+        return new Worker.Builder(this, group, Set.copyOf(logs));
+    }
+
+    /**
+     * Returns a builder of a {@link Worker} for all partitions of a name, including those that are added later.
+     *
+     * @param name of a {@link PartitionedLog}, or of a single log
+     */
+    public Worker.Builder worker(String group, String name) {
+        cluster.transport().checkOpen();
+        return new Worker.Builder(this, group, partitioned(name));
     }
 
     // ---- Managing logs

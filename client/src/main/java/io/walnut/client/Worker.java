@@ -15,6 +15,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * One of several workers, in any processes, that share a set of logs. Obtained from {@link Walnut#worker}.
  *
  * <pre>{@code
- * Worker worker = walnut.worker("billing", List.of("orders/0", "orders/1"))
+ * Worker worker = walnut.worker("billing", "orders")
  *         .start((log, orders) -> orders.stream().map(order -> LogAppend.to("invoices", invoice(order))).toList());
  * }</pre>
  *
@@ -31,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * failure. When a worker dies, the others take over its logs once its leases have expired. Thread-safe.
  *
  * <p>Workers extend their leases and rebalance in rounds, three times per lease. A call of the handler gets fewer records than the
- * maximum if they reach 1 MiB.
+ * maximum if they reach 1 MiB. If their results are too large for one append, the handler is called again with each half of them.
  */
 public final class Worker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
@@ -48,23 +51,66 @@ public final class Worker implements AutoCloseable {
         List<LogAppend> process(String log, List<StoredRecord> records) throws Exception;
     }
 
+    /**
+     * Lets a worker keep state for each log. The methods run in the thread that calls the handler for that log, so they may block, and
+     * never overlap with it. If one throws, the worker gives up the log, which is then assigned again.
+     *
+     * <p>The handler can see a record several times. It should therefore only read the state, and leave changes to {@link #committed}.
+     */
+    public interface Listener {
+        /**
+         * Called before the first records of a log. Load the state here: all results for the records below the offset are stored, and no
+         * earlier worker can store any more.
+         */
+        default void assigned(String log, long offset) throws Exception {}
+
+        /**
+         * Called when the results of the latest call of the handler for this log are stored. If the worker cannot find out whether they
+         * are, it calls {@link #lost} instead.
+         *
+         * @param results what the handler returned, with one append for each log
+         */
+        default void committed(String log, List<StoredRecord> records, List<LogAppend> results) throws Exception {}
+
+        /** Called instead of {@link #committed} when a record has been moved to the dead-letter log. */
+        default void deadLettered(DeadLetter letter) throws Exception {}
+
+        /**
+         * Called once after each {@link #assigned}, when the worker stops processing the log for any reason. Drop the state here. If the
+         * lease has expired, another worker may already have the log.
+         */
+        default void lost(String log) {}
+    }
+
     /** Builds a {@link Worker}. Not thread-safe. */
     public static final class Builder {
         private final Walnut walnut;
         private final String group;
-        private final Set<String> logs;
+        private final Supplier<Collection<String>> logs;
+        private final Set<String> names;
+        private Listener listener = new Listener() {};
+        private @Nullable DeadLetterPolicy deadLetters;
         private Duration lease = Duration.ofSeconds(15);
         private int maxRecords = 100;
         private BiConsumer<String, Exception> onFailure;
 
-        Builder(Walnut walnut, String group, Collection<String> logs) {
-            if (logs.isEmpty()) {
+        Builder(Walnut walnut, String group, Set<String> logs) {
+            this(walnut, group, logs, () -> logs);
+        }
+
+        Builder(Walnut walnut, String group, PartitionedLog log) {
+            this(walnut, group, Set.of(log.name()), log::refresh);
+        }
+
+        private Builder(Walnut walnut, String group, Set<String> names, Supplier<Collection<String>> logs) {
+            if (names.isEmpty()) {
                 throw new IllegalArgumentException("group '" + group + "' has no logs; expected 1 or more");
             }
-            logs.forEach(LogNames::check);
+            names.forEach(LogNames::check);
             this.walnut = walnut;
             this.group = LogNames.checkCursor(group);
-            this.logs = Set.copyOf(logs);
+            this.names = names;
+            this.logs = logs;
             this.onFailure =
                     (log, failure) -> LOG.warn("group={} log={}: continuing after a failure", group, log, failure);
         }
@@ -78,7 +124,7 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
-        /** Sets how many records the handler gets at most. Their results must fit into one append. The default is 100. */
+        /** Sets how many records the handler gets at most. The default is 100. */
         public Builder maxRecords(int records) {
             if (records < 1) {
                 throw new IllegalArgumentException("maxRecords is " + records + "; expected 1 or more");
@@ -97,6 +143,49 @@ public final class Worker implements AutoCloseable {
             return this;
         }
 
+        /** Sets the callbacks for a worker that keeps state. */
+        public Builder listener(Listener callbacks) {
+            listener = Objects.requireNonNull(callbacks, "callbacks");
+            return this;
+        }
+
+        /** Like {@link #deadLetters(String, int, Duration)}, with a pause of one second. */
+        public Builder deadLetters(String log, int attempts) {
+            return deadLetters(log, attempts, Duration.ofSeconds(1));
+        }
+
+        /**
+         * Gives up records that keep failing, which by default hold up their log. The worker halves a batch that fails until it has single
+         * records. When one of them has used up its attempts, the worker appends it as a {@link DeadLetter} and moves the cursor past it,
+         * in one atomic step.
+         *
+         * <p>An attempt fails if the handler throws, or if its results are too large or malformed. Interrupts, {@linkplain
+         * WalnutException#retryable retryable} failures of the cluster, and errors other than {@link StackOverflowError} do not count.
+         * The count starts again when the log is assigned again.
+         *
+         * @param log the dead-letter log, which may be partitioned. The worker creates it if it is missing
+         * @param attempts 1 or more
+         * @param pause between the attempts, up to a day
+         */
+        public Builder deadLetters(String log, int attempts, Duration pause) {
+            if (attempts < 1) {
+                throw new IllegalArgumentException("attempts is " + attempts + "; expected 1 or more");
+            }
+            if (pause.isNegative() || pause.compareTo(Duration.ofDays(1)) > 0) {
+                throw new IllegalArgumentException("the pause is " + pause + "; expected 0 to 1 day");
+            }
+            if (names.stream().anyMatch(name -> includes(name, log) || includes(log, name))) {
+                throw new IllegalArgumentException("group '" + group + "' would read its own dead letters from '" + log
+                        + "'; choose another log for them");
+            }
+            deadLetters = new DeadLetterPolicy(walnut.partitioned(log), attempts, pause);
+            return this;
+        }
+
+        private static boolean includes(String name, String log) {
+            return log.matches(Pattern.quote(name) + "(/[0-9]+)?");
+        }
+
         /** Starts a worker, and returns at once. Its threads do not keep the program alive. */
         public Worker start(Handler handler) {
             Worker worker = new Worker(this, Objects.requireNonNull(handler, "handler"));
@@ -107,11 +196,10 @@ public final class Worker implements AutoCloseable {
 
     private final Walnut walnut;
     private final String group;
-    private final Set<String> logs;
+    private final Supplier<Collection<String>> logs;
     private final Duration lease;
-    private final int maxRecords;
     private final BiConsumer<String, Exception> onFailure;
-    private final Handler handler;
+    private final BatchProcessor.Options options;
     private final WorkerRoster roster;
     private final Map<String, LeasedLog> leased = new ConcurrentHashMap<>();
     private final CountDownLatch closing = new CountDownLatch(1);
@@ -124,9 +212,9 @@ public final class Worker implements AutoCloseable {
         this.group = settings.group;
         this.logs = settings.logs;
         this.lease = settings.lease;
-        this.maxRecords = settings.maxRecords;
         this.onFailure = settings.onFailure;
-        this.handler = handler;
+        this.options =
+                new BatchProcessor.Options(handler, settings.listener, settings.maxRecords, settings.deadLetters);
         this.roster = new WorkerRoster(walnut, group, lease);
     }
 
@@ -174,12 +262,13 @@ public final class Worker implements AutoCloseable {
         leased.values().removeIf(LeasedLog::hasEnded);
         CompletableFuture.allOf(working().stream().map(log -> log.extend(lease)).toArray(CompletableFuture<?>[]::new))
                 .join();
-        int share = roster.renewAndShare(logs.size());
+        Collection<String> all = logs.get();
+        int share = roster.renewAndShare(all.size());
         List<LeasedLog> working = working();
         working.stream().skip(share).forEach(LeasedLog::stop);
 
         int missing = share - working.size();
-        List<String> others = new ArrayList<>(logs);
+        List<String> others = new ArrayList<>(all);
         others.removeAll(leased.keySet());
         // Otherwise all workers would compete for the same logs, and a short round would never reach the last ones.
         Collections.shuffle(others);
@@ -194,7 +283,7 @@ public final class Worker implements AutoCloseable {
     private boolean take(String log) {
         try {
             CursorLease taken = walnut.leaseCursor(log, group, name(), lease);
-            LeasedLog work = new LeasedLog(walnut, taken, handler, maxRecords, failure -> report(log, failure));
+            LeasedLog work = new LeasedLog(walnut, taken, options, failure -> report(log, failure));
             work.start(); // first, because the lease must not be extended if no thread can be started
             leased.put(log, work);
             return true;

@@ -24,8 +24,12 @@ import io.walnut.protocol.v1.CompactLogRequest;
 import io.walnut.protocol.v1.CompactLogResponse;
 import io.walnut.protocol.v1.CreateLogRequest;
 import io.walnut.protocol.v1.CreateLogResponse;
+import io.walnut.protocol.v1.CreatePartitionsRequest;
+import io.walnut.protocol.v1.CreatePartitionsResponse;
 import io.walnut.protocol.v1.DeleteLogRequest;
 import io.walnut.protocol.v1.DeleteLogResponse;
+import io.walnut.protocol.v1.DeletePartitionsRequest;
+import io.walnut.protocol.v1.DeletePartitionsResponse;
 import io.walnut.protocol.v1.DescribeLogRequest;
 import io.walnut.protocol.v1.DescribeLogResponse;
 import io.walnut.protocol.v1.FenceLogRequest;
@@ -168,6 +172,12 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase {
     public void describeLog(DescribeLogRequest request, StreamObserver<DescribeLogResponse> client) {
         errors.answer(client, () -> {
             Consistency consistency = ReadStream.consistency(request.getConsistency());
+            if (request.getCountPartitions() && !request.getWithDetails()) {
+                var found = service.partitions().resolve(CallContexts.current(), request.getName(), consistency);
+                var response = DescribeLogResponse.newBuilder().setPartitions(found.partitions());
+                found.log().ifPresent(log -> response.setLog(LogMessages.protocol(log)));
+                return response.build();
+            }
             if (!request.getWithDetails()) {
                 LogInfo log = logs.find(CallContexts.current(), request.getName(), consistency);
                 return DescribeLogResponse.newBuilder()
@@ -256,6 +266,27 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase {
         errors.answer(client, () -> {
             logs.delete(CallContexts.current(request), request.getName(), request.getLogId());
             return DeleteLogResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void createPartitions(CreatePartitionsRequest request, StreamObserver<CreatePartitionsResponse> client) {
+        errors.answer(client, () -> {
+            service.partitions()
+                    .create(
+                            CallContexts.current(request),
+                            request.getName(),
+                            request.getPartitions(),
+                            LogMessages.settings(request.getSettings()));
+            return CreatePartitionsResponse.getDefaultInstance();
+        });
+    }
+
+    @Override
+    public void deletePartitions(DeletePartitionsRequest request, StreamObserver<DeletePartitionsResponse> client) {
+        errors.answer(client, () -> {
+            service.partitions().delete(CallContexts.current(request), request.getName(), request.getFirstLogId());
+            return DeletePartitionsResponse.getDefaultInstance();
         });
     }
 

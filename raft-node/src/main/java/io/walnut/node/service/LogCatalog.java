@@ -67,6 +67,28 @@ public final class LogCatalog {
         return replica.find(logId);
     }
 
+    /**
+     * Counts the logs {@code name/0}, {@code name/1} and so on, in logarithmic time. If one of them was deleted on its own, the count may
+     * go beyond it.
+     */
+    public int countPartitions(String name) {
+        int last = -1;
+        int end = 0;
+        while (end < LogSeries.MAX_LOGS && find(name + "/" + end).isPresent()) {
+            last = end;
+            end = Math.clamp(2L * end, 1, LogSeries.MAX_LOGS);
+        }
+        while (end - last > 1) {
+            int middle = (last + end) >>> 1;
+            if (find(name + "/" + middle).isPresent()) {
+                last = middle;
+            } else {
+                end = middle;
+            }
+        }
+        return end;
+    }
+
     /** Returns the logs of a scope, lazily and sorted by name. */
     public Stream<LogInfo> list(Scope scope) {
         if (!scope.isPrefix()) {

@@ -162,7 +162,7 @@ final class LogLookup {
         }
     }
 
-    private void catchUp(CallContext call, String state) throws ServiceException {
+    void catchUp(CallContext call, String state) throws ServiceException {
         try {
             confirm(call);
         } catch (ServiceException e) {

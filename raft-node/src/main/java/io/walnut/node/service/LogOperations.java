@@ -251,7 +251,7 @@ public final class LogOperations {
         return kept;
     }
 
-    private static void checkSettings(Map<Setting, Long> settings) throws ServiceException {
+    static void checkSettings(Map<Setting, Long> settings) throws ServiceException {
         long codec = settings.getOrDefault(Setting.COMPRESSION, 0L);
         if (!BatchCompression.isKnown(codec)) {
             throw ServiceException.invalid("compression " + codec + " is unknown; expected NONE, LZ4 or ZSTD");

@@ -18,6 +18,7 @@ public final class NodeService implements AutoCloseable {
     private final ReadOperations reads;
     private final LogOperations logs;
     private final LogCatalog catalog;
+    private final PartitionOperations partitions;
     private final CoordinatorOperations coordinators;
     private final CursorOperations cursors;
     private final LagOperations lag;
@@ -49,6 +50,7 @@ public final class NodeService implements AutoCloseable {
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
         this.catalog = new LogCatalog(replica, leader, wait, quotas);
+        this.partitions = new PartitionOperations(catalog, lookup, calls);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config.limits(), metrics);
         this.cursors = new CursorOperations(replica, leader, lookup, wait, calls);
@@ -80,6 +82,10 @@ public final class NodeService implements AutoCloseable {
 
     public ImportOperations imports() {
         return imports;
+    }
+
+    public PartitionOperations partitions() {
+        return partitions;
     }
 
     public CursorOperations cursors() {

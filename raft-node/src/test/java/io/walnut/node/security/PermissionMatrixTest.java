@@ -59,6 +59,9 @@ class PermissionMatrixTest {
             CreateLog            | create   | guarded_name: '%s'
             CreateLog            | create   | name: '%s' guarded_name: 'own/x'
             DescribeLog          | any      | name: '%s'
+            DescribeLog          | any      | name: '%s' count_partitions: true
+            CreatePartitions     | create   | name: '%s' partitions: 2
+            DeletePartitions     | delete   | name: '%s'
             SealLog              | alter    | name: '%s'
             AlterLog             | alter    | name: '%s'
             CompactLog           | alter    | name: '%s'

@@ -147,26 +147,10 @@ public final class Topics {
         return new Topic(topic.name(), topic.id(), count, topic.plain());
     }
 
-    private int countPartitions(String topic) {
-        int last = 0;
-        int end = 1;
-        while (end < MAX_PARTITIONS && exists(partitionLog(topic, end))) {
-            last = end;
-            end = Math.min(MAX_PARTITIONS, 2 * end);
-        }
-        while (end - last > 1) {
-            int middle = (last + end) >>> 1;
-            if (exists(partitionLog(topic, middle))) {
-                last = middle;
-            } else {
-                end = middle;
-            }
-        }
-        return end;
-    }
-
     private Optional<Topic> partitionedTopic(String name) {
-        return logs.find(partitionLog(name, 0)).map(first -> new Topic(name, id(first), countPartitions(name), false));
+        return logs.find(partitionLog(name, 0))
+                .map(first -> new Topic(name, id(first), logs.countPartitions(name), false))
+                .filter(topic -> topic.partitions() > 0);
     }
 
     private Optional<Topic> plainTopic(String name) {

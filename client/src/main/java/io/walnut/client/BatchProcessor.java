@@ -1,0 +1,178 @@
+package io.walnut.client;
+
+import io.walnut.protocol.v1.ErrorCode;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes the records of a {@link LeasedLog} to the handler, and stores the results. It halves batches and writes dead letters; any other
+ * failure is thrown, and ends the lease. Each commit is a compare-and-set of the cursor, so at most one attempt for a record takes effect.
+ * Used only by the thread that processes the log.
+ */
+final class BatchProcessor {
+    /** A limit that has been halved doubles after this many commits, so that few calls of the handler are wasted. */
+    private static final int COMMITS_BEFORE_GROWTH = 16;
+
+    /** The settings that all logs of a worker share. */
+    record Options(
+            Worker.Handler handler,
+            Worker.Listener listener,
+            int maxRecords,
+            @Nullable DeadLetterPolicy deadLetters) {}
+
+    private final Walnut walnut;
+    private final CursorLease lease;
+    private final Options options;
+    private final CountDownLatch stopped;
+    private final Consumer<Throwable> onFailure;
+    private long cursor;
+    private int limit;
+    private int commitsAtLimit;
+
+    BatchProcessor(
+            Walnut walnut, CursorLease lease, Options options, CountDownLatch stopped, Consumer<Throwable> onFailure) {
+        this.walnut = walnut;
+        this.lease = lease;
+        this.options = options;
+        this.stopped = stopped;
+        this.onFailure = onFailure;
+        this.cursor = lease.offset();
+        this.limit = options.maxRecords();
+    }
+
+    long cursor() {
+        return cursor;
+    }
+
+    /** Moves the cursor past all of the records, unless the work is stopped first. */
+    void process(List<StoredRecord> records) throws Exception {
+        for (int from = 0; from < records.size() && stopped.getCount() > 0; ) {
+            List<StoredRecord> batch = records.subList(from, from + Math.min(limit, records.size() - from));
+            from += batch.size();
+            if (batch.size() == 1) {
+                processAlone(batch.get(0));
+            } else if (attempt(batch) != null) {
+                process(batch.subList(0, batch.size() / 2));
+                process(batch.subList(batch.size() / 2, batch.size()));
+            }
+        }
+    }
+
+    /** Moves the cursor past records that no longer exist. */
+    void skipTo(long offset) {
+        commit(List.of(), offset);
+    }
+
+    private void processAlone(StoredRecord record) throws Exception {
+        for (int attempts = 1; ; attempts++) {
+            Exception failure = attempt(List.of(record));
+            if (failure == null) {
+                return;
+            }
+            DeadLetterPolicy policy = Objects.requireNonNull(options.deadLetters(), "otherwise the failure is thrown");
+            boolean last = attempts == policy.attempts();
+            // Also checked after the last attempt, because a handler may fail only because its program is shutting
+            // down.
+            if (stopped.await(last ? 0 : policy.pause().toNanos(), TimeUnit.NANOSECONDS)) {
+                return;
+            }
+            if (last) {
+                giveUp(record, failure, policy);
+                return;
+            }
+        }
+    }
+
+    /** Returns null if the results are stored, or a failure for which one of the records, or their number, may be the reason. */
+    private @Nullable Exception attempt(List<StoredRecord> records) throws Exception {
+        List<LogAppend> results;
+        try {
+            results = joined(Objects.requireNonNull(
+                    options.handler().process(lease.log(), new ArrayList<>(records)),
+                    "the handler returned null; expected a list, which may be empty"));
+        } catch (Exception | StackOverflowError e) { // deeply nested input overflows the stack of a parser
+            if (options.deadLetters() == null || !DeadLetterPolicy.countsAsAttempt(e)) {
+                throw e;
+            }
+            onFailure.accept(e);
+            return e instanceof Exception exception ? exception : new ExecutionException(e);
+        }
+        try {
+            commit(results, records.get(records.size() - 1).offset() + 1);
+        } catch (WalnutException e) {
+            if (e instanceof WalnutException.RecordTooLarge && records.size() > 1) {
+                setLimit((records.size() + 1) / 2);
+            } else if (options.deadLetters() != null && refusesContent(e)) {
+                onFailure.accept(e);
+            } else {
+                throw e;
+            }
+            return e;
+        }
+        if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {
+            setLimit((int) Math.min(options.maxRecords(), 2L * limit));
+        }
+        options.listener().committed(lease.log(), List.copyOf(records), results);
+        return null;
+    }
+
+    private void setLimit(int records) {
+        limit = records;
+        commitsAtLimit = 0;
+    }
+
+    private static boolean refusesContent(WalnutException failure) {
+        return failure.code() == ErrorCode.ERROR_CODE_RECORD_TOO_LARGE
+                || failure.code() == ErrorCode.ERROR_CODE_INVALID_ARGUMENT;
+    }
+
+    private void giveUp(StoredRecord record, Exception failure, DeadLetterPolicy policy) throws Exception {
+        try {
+            policy.log().refresh();
+        } catch (WalnutException.LogNotFound e) {
+            walnut.createLogIfAbsent(policy.log().name());
+        }
+        DeadLetter letter = new DeadLetter(
+                lease.log(), record.offset(), lease.cursor(), policy.attempts(), DeadLetter.describe(failure), true);
+        try {
+            store(letter, record, policy.log());
+        } catch (WalnutException.RecordTooLarge e) {
+            letter = letter.incomplete();
+            store(letter, record, policy.log());
+        }
+        options.listener().deadLettered(letter);
+    }
+
+    private void store(DeadLetter letter, StoredRecord record, PartitionedLog log) {
+        commit(log.split(List.of(letter.toRecord(record.record()))), record.offset() + 1);
+    }
+
+    private void commit(List<LogAppend> results, long next) {
+        walnut.appendAll(
+                results,
+                CursorMove.of(lease.log(), lease.cursor(), cursor, next).under(lease));
+        cursor = next;
+    }
+
+    private static List<LogAppend> joined(List<LogAppend> appends) {
+        record Target(String log, AppendCondition condition) {}
+        Map<Target, List<Record>> records = new LinkedHashMap<>();
+        for (LogAppend append : appends) {
+            if (!append.records().isEmpty()) {
+                records.computeIfAbsent(new Target(append.log(), append.condition()), target -> new ArrayList<>())
+                        .addAll(append.records());
+            }
+        }
+        List<LogAppend> joined = new ArrayList<>();
+        records.forEach((target, all) -> joined.add(new LogAppend(target.log(), target.condition(), all)));
+        return joined;
+    }
+}
