@@ -10,6 +10,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -158,5 +161,73 @@ class LogCommandsTest {
                         .get("compact_by_key")
                         .asBoolean())
                 .isFalse();
+    }
+
+    @Test
+    void anIdIsAppendedOnceAndAKeyIsSetOnlyWhereItIsExpected() throws Exception {
+        walnut("log", "create", "values", "--compact-by-key", "--idempotency-window", "1h")
+                .expect(0);
+        assertThat(json(walnut("log", "describe", "values"))
+                        .get("idempotency_window_ms")
+                        .asLong())
+                .isEqualTo(3_600_000);
+        walnut("get", "values", "a").expect(8).says("absent");
+        for (boolean repeat : List.of(false, true)) {
+            JsonNode appended = json(walnut(
+                    "append",
+                    "values",
+                    lines("1\n"),
+                    "--key",
+                    "a",
+                    "--expect-key",
+                    "absent",
+                    "--idempotency-key",
+                    "first"));
+            assertThat(appended.get("duplicate").asBoolean()).isEqualTo(repeat);
+            assertThat(appended.get("next_offset").asLong()).isEqualTo(1);
+        }
+        walnut("append", "values", lines("2\n"), "--key", "a", "--idempotency-key", "first")
+                .expect(6)
+                .says("other records");
+        walnut("append", "values", lines("2\n"), "--key", "a", "--expect-key", "5")
+                .expect(6)
+                .says("at offset 0");
+        walnut("append", "values", lines("2\n"), "--expect-key", "0").expect(2).says("add --key");
+        walnut("append", "values", lines("2\n"), "--key", "a", "--expect-key", "0")
+                .expect(0);
+        JsonNode newest = json(walnut("get", "values", "a"));
+        assertThat(newest.get("offset").asLong()).isEqualTo(1);
+        assertThat(newest.get("value").asText()).isEqualTo("2");
+    }
+
+    @Test
+    void partitionsAreUsedByTheirCommonName() throws Exception {
+        walnut("log", "create", "parts", "--partitions", "3", "--compact-by-key")
+                .expect(0);
+        assertThat(json(walnut("log", "create", "parts", "--partitions", "5", "--if-absent"))
+                        .get("partitions")
+                        .asInt())
+                .isEqualTo(3);
+        String input =
+                IntStream.range(0, 5000).mapToObj(i -> "k" + i + "=" + i + "\n").collect(Collectors.joining());
+        walnut("append", "parts", lines(input + "no key\nlast=1\n"), "--key-separator", "=")
+                .expect(2)
+                .says("line 5001 has no", "up to line 5000");
+        JsonNode all = json(walnut("read", "parts"));
+        assertThat(all).hasSize(5000).contains(json(walnut("get", "parts", "k4999")));
+        assertThat(Set.copyOf(all.findValuesAsText("log"))).containsExactlyInAnyOrder("parts/0", "parts/1", "parts/2");
+        assertThat(json(walnut("read", "parts", "--max", "3000"))).hasSize(3000);
+        walnut("append", "parts", lines(input), "--key-separator", "=", "--idempotency-key", "x")
+                .expect(2)
+                .says("3 partitions");
+        for (boolean repeat : List.of(false, true)) {
+            assertThat(json(walnut("append", "parts", lines("v\n"), "--idempotency-key", "x"))
+                            .get("duplicate")
+                            .asBoolean())
+                    .isEqualTo(repeat);
+        }
+        walnut("log", "rm", "parts").expect(3);
+        walnut("log", "rm", "parts", "--partitions").expect(0);
+        assertThat(json(walnut("log", "ls", "parts"))).isEmpty();
     }
 }

@@ -11,6 +11,7 @@ import io.walnut.cli.context.ContextCommand;
 import io.walnut.cli.cursor.CursorCommand;
 import io.walnut.cli.explain.ExplainCommand;
 import io.walnut.cli.find.FindCommand;
+import io.walnut.cli.get.GetCommand;
 import io.walnut.cli.keyfile.KeyFileCommand;
 import io.walnut.cli.local.AotCacheCommand;
 import io.walnut.cli.local.DemoCommand;
@@ -131,6 +132,7 @@ public final class WalnutCli {
         commands.put("append", () -> new AppendCommand(terminal));
         commands.put("read", () -> new ReadCommand(terminal));
         commands.put("tail", () -> new TailCommand(terminal));
+        commands.put("get", () -> new GetCommand(terminal));
         commands.put("find", () -> new FindCommand(terminal));
         commands.put("trim", () -> new TrimCommand(terminal));
         commands.put("cursor", () -> CursorCommand.withSubcommands(terminal));

@@ -33,6 +33,7 @@ class ArchitectureTest {
                     "io.walnut.cli.read",
                     "io.walnut.cli.tail",
                     "io.walnut.cli.find",
+                    "io.walnut.cli.get",
                     "io.walnut.cli.trim",
                     "io.walnut.cli.log",
                     "io.walnut.cli.cursor",

@@ -1,6 +1,7 @@
 package io.walnut.cli.append;
 
 import io.walnut.cli.log.KafkaLogs;
+import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.RootCommand;
 import io.walnut.cli.output.BadInputException;
@@ -11,13 +12,16 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.client.Appended;
 import io.walnut.client.Appender;
 import io.walnut.client.AppenderOptions;
+import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
@@ -47,7 +51,10 @@ public final class AppendCommand implements Callable<Integer> {
 
     private final Terminal terminal;
 
-    @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log.")
+    @Parameters(
+            index = "0",
+            paramLabel = "LOG",
+            description = "Name of the log, or of partitions, over which the records are spread by key.")
     String log;
 
     @Parameters(
@@ -87,6 +94,7 @@ public final class AppendCommand implements Callable<Integer> {
         volatile long nextOffset = -1;
         volatile long records;
         volatile long token;
+        volatile boolean duplicate;
         /** Lines given to the appender, counted before it takes them. */
         volatile long taken;
 
@@ -134,6 +142,7 @@ public final class AppendCommand implements Callable<Integer> {
             records += appended.count();
             nextOffset = appended.nextOffset();
             token = appended.token();
+            duplicate = appended.duplicate();
             skippedBefore
                     .headMap(Objects.requireNonNull(skippedBefore.floorKey(records)))
                     .clear();
@@ -168,15 +177,17 @@ public final class AppendCommand implements Callable<Integer> {
         }
         try (InputStream in = path == null ? standardInput() : Files.newInputStream(path);
                 Walnut walnut = client.connect(terminal)) {
-            requireLog(walnut);
+            List<String> partitions = requireLog(walnut);
             long from = System.nanoTime();
             if (records.isConditional()) {
-                long size = records.appendAtOnce(walnut, log, in, progress::acknowledged);
-                print(size, System.nanoTime() - from);
+                long size = appendAtOnce(walnut, partitions, in);
+                print(size, System.nanoTime() - from, true);
                 return ExitCode.OK;
             }
-            long bytes = append(walnut, in, path == null ? -1 : Files.size(path));
-            print(bytes, System.nanoTime() - from);
+            long bytes = partitions.isEmpty()
+                    ? append(walnut, in, path == null ? -1 : Files.size(path))
+                    : spread(walnut, in);
+            print(bytes, System.nanoTime() - from, partitions.isEmpty());
         }
         return ExitCode.OK;
     }
@@ -190,13 +201,53 @@ public final class AppendCommand implements Callable<Integer> {
         return in;
     }
 
-    private void requireLog(Walnut walnut) throws IOException {
+    private long appendAtOnce(Walnut walnut, List<String> partitions, InputStream in) throws IOException {
+        List<Record> batch = new ArrayList<>();
+        long bytes = records.readBatch(in, batch);
+        if (!batch.isEmpty()) {
+            log = partitions.isEmpty() ? log : records.partitionOf(batch, partitions);
+            progress.acknowledged(walnut.append(log, records.condition(batch), batch.toArray(Record[]::new)));
+        }
+        return bytes;
+    }
+
+    private long spread(Walnut walnut, InputStream in) throws IOException {
+        if (resume.isPresent()) {
+            throw new ParameterException(
+                    client.spec.commandLine(),
+                    "--resume applies to one log, but '" + log
+                            + "' has partitions; leave it out, or name a partition such as " + log + "/0");
+        }
+        var append = new PartitionedAppend(walnut, log, records, progress::acknowledged);
+        Thread hook = new Thread(() -> terminal.err()
+                .println("walnut: interrupted; " + append.progress() + "; later lines may have been appended"));
+        Runtime.getRuntime().addShutdownHook(hook);
+        try {
+            return append.run(in);
+        } catch (WalnutException | IOException e) {
+            terminal.err().println("walnut: " + RootCommand.message(e, client) + "; " + append.progress());
+            throw new QuietExitException(ExitCode.of(e), e);
+        } finally {
+            removeHook(hook);
+        }
+    }
+
+    private static void removeHook(Thread hook) {
+        try {
+            Runtime.getRuntime().removeShutdownHook(hook);
+        } catch (IllegalStateException e) {
+            // The JVM is shutting down, and runs the hook.
+        }
+    }
+
+    /** Returns the partitions of the name, or none if it is that of a log. */
+    private List<String> requireLog(Walnut walnut) throws IOException {
         if (create) {
             KafkaLogs.warnIfHidden(walnut, walnut.createLogIfAbsent(log), terminal);
-            return;
+            return List.of();
         }
         try {
-            walnut.describe(log);
+            return Partitions.of(walnut, log, () -> walnut.describe(log));
         } catch (WalnutException.LogNotFound e) {
             terminal.err()
                     .println("walnut: " + e.getMessage() + "; create it with 'walnut log create " + log
@@ -296,7 +347,8 @@ public final class AppendCommand implements Callable<Integer> {
                 .build();
     }
 
-    private void print(long bytes, long nanos) throws IOException {
+    private void print(long bytes, long nanos, boolean oneLog) throws IOException {
+        boolean repeat = records.idempotencyKey != null && progress.duplicate;
         double seconds = nanos / (double) TimeUnit.SECONDS.toNanos(1);
         if (client.output == Output.TABLE) {
             terminal.print(
@@ -304,12 +356,14 @@ public final class AppendCommand implements Callable<Integer> {
                             ? "nothing to append"
                             : String.format(
                                     java.util.Locale.ROOT,
-                                    "appended %d %s to '%s', offsets %d to %d, in %.2f s (%.0f records/s)",
+                                    "%s %d %s to '%s', %s, in %.2f s (%.0f records/s)",
+                                    repeat ? "had already appended" : "appended",
                                     progress.records,
                                     progress.records == 1 ? "record" : "records",
                                     log,
-                                    progress.firstOffset,
-                                    progress.nextOffset - 1,
+                                    oneLog
+                                            ? "offsets " + progress.firstOffset + " to " + (progress.nextOffset - 1)
+                                            : "spread over its partitions",
                                     seconds,
                                     progress.records / seconds));
             terminal.flush();
@@ -319,11 +373,14 @@ public final class AppendCommand implements Callable<Integer> {
         fields.put("log", log);
         fields.put("records", progress.records);
         fields.put("bytes", bytes);
-        fields.put("first_offset", progress.records == 0 ? null : progress.firstOffset);
-        fields.put("next_offset", progress.records == 0 ? null : progress.nextOffset);
+        fields.put("first_offset", progress.records == 0 || !oneLog ? null : progress.firstOffset);
+        fields.put("next_offset", progress.records == 0 || !oneLog ? null : progress.nextOffset);
         fields.put("seconds", Math.round(seconds * 1_000) / 1_000.0);
         fields.put("durability", progress.records == 0 ? null : "majority_synced");
         fields.put("token", progress.token == 0 ? null : progress.token);
+        if (records.idempotencyKey != null) {
+            fields.put("duplicate", repeat);
+        }
         client.output.print(terminal, fields);
     }
 
@@ -352,12 +409,7 @@ public final class AppendCommand implements Callable<Integer> {
 
         void disarm() {
             armed = false;
-            try {
-                Runtime.getRuntime().removeShutdownHook(this);
-            } catch (IllegalStateException e) {
-                // The JVM is shutting down, and the hook checks `armed`.
-                armed = false;
-            }
+            removeHook(this);
         }
 
         @Override

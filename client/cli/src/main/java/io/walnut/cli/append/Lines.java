@@ -15,6 +15,9 @@ final class Lines {
     /** Receives lines. The bytes are valid only during the call. */
     interface Sink {
         void line(byte[] bytes, int from, int length) throws IOException;
+
+        /** Called before the next bytes are read, which may block. */
+        default void drained() throws IOException {}
     }
 
     private final InputStream in;
@@ -37,6 +40,7 @@ final class Lines {
                 }
                 buffer = Arrays.copyOf(buffer, Math.min(MAX_LINE_BYTES, 2 * end));
             }
+            sink.drained();
             int scanned = end;
             int read = in.read(buffer, end, buffer.length - end);
             if (read < 0) {

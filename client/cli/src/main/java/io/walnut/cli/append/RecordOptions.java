@@ -6,13 +6,13 @@ import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.options.WhenConverter;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.client.AppendCondition;
-import io.walnut.client.Appended;
 import io.walnut.client.Appender;
 import io.walnut.client.Header;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
-import io.walnut.client.Walnut;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,7 +20,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -87,6 +86,22 @@ final class RecordOptions {
     @Nullable
     Long writerEpoch;
 
+    @Option(
+            names = "--expect-key",
+            paramLabel = "OFFSET",
+            description =
+                    "Append only if the newest record of the first line's key is at this offset, or if that key is 'absent'; all lines as one atomic batch.")
+    @Nullable
+    String expectKey;
+
+    @Option(
+            names = "--idempotency-key",
+            paramLabel = "ID",
+            description =
+                    "Append only if the log has not seen this id, and all lines as one atomic batch. A repeat prints the first offsets.")
+    @Nullable
+    String idempotencyKey;
+
     private long lines;
 
     void check(boolean resumes) {
@@ -101,14 +116,31 @@ final class RecordOptions {
         if (resumes && isConditional()) {
             throw new ParameterException(
                     spec.commandLine(),
-                    "--expect and --writer-epoch append one atomic batch, so there is nothing to resume; leave out --resume");
+                    conditions() + " append one atomic batch, so there is nothing to resume; leave out --resume");
+        }
+        if (expectKey != null && !expectKey.matches("absent|\\d{1,18}")) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--expect-key is '" + expectKey
+                            + "'; expected 'absent', or the offset that 'walnut get --output json' prints");
+        }
+        if (expectKey != null && key.isEmpty() && separator == null && !delete) {
+            throw new ParameterException(
+                    spec.commandLine(),
+                    "--expect-key needs records with a key; add --key, --key-separator or --delete");
         }
         UsageErrors.require(spec, "--expect", expect == null ? 0 : expect, 0);
         UsageErrors.require(spec, "--writer-epoch", writerEpoch == null ? 1 : writerEpoch, 1);
     }
 
     boolean isConditional() {
-        return expect != null || writerEpoch != null;
+        return expect != null || writerEpoch != null || expectKey != null || idempotencyKey != null;
+    }
+
+    private String conditions() {
+        return expect != null || writerEpoch != null
+                ? "--expect and --writer-epoch"
+                : "--expect-key and --idempotency-key";
     }
 
     /** Adds a line to an appender. */
@@ -120,7 +152,7 @@ final class RecordOptions {
         }
     }
 
-    private Record record(byte[] source, int start, int length) throws IOException {
+    Record record(byte[] source, int start, int length) throws IOException {
         Record record =
                 keyed(Arrays.copyOfRange(source, start, start + length)).withHeaders(headers.toArray(Header[]::new));
         record = time == null ? record : record.withTime(time);
@@ -161,28 +193,50 @@ final class RecordOptions {
         return (delete || separator != null) && (length == 0 || (length == 1 && source[start] == '\r'));
     }
 
-    /** Appends all lines as one batch, and returns the size of the input. */
-    long appendAtOnce(Walnut walnut, String log, InputStream in, Consumer<Appended> acknowledged) throws IOException {
-        AppendCondition condition =
-                new AppendCondition(expect == null ? -1 : expect, writerEpoch == null ? 0 : writerEpoch);
-        List<Record> batch = new ArrayList<>();
+    /** Returns the condition for a batch that is not empty. */
+    AppendCondition condition(List<Record> batch) {
+        return new AppendCondition(
+                expect == null ? -1 : expect,
+                writerEpoch == null ? 0 : writerEpoch,
+                idempotencyKey,
+                expectKey == null
+                        ? null
+                        : ByteBuffer.wrap(batch.getFirst().key().orElseThrow()),
+                expectKey == null || expectKey.equals("absent") ? -1 : Long.parseLong(expectKey));
+    }
+
+    /** Returns the one partition of a conditional batch. Records without a key follow the idempotency key, so that a repeat finds it. */
+    String partitionOf(List<Record> batch, List<String> partitions) throws IOException {
+        Optional<byte[]> fallback = Optional.ofNullable(idempotencyKey).map(id -> id.getBytes(StandardCharsets.UTF_8));
+        List<Integer> numbers = batch.stream()
+                .flatMap(record -> record.key().or(() -> fallback).stream())
+                .map(bytes -> PartitionedLog.partitionOf(bytes, partitions.size()))
+                .distinct()
+                .toList();
+        if (numbers.size() != 1) {
+            throw new BadInputException(conditions() + " apply to one log, but the keys of the input select "
+                    + numbers.size() + " partitions; append one key at a time, or name a partition such as "
+                    + partitions.getFirst());
+        }
+        return partitions.get(numbers.getFirst());
+    }
+
+    /** Adds all lines to one batch, and returns the size of the input. */
+    long readBatch(InputStream in, List<Record> batch) throws IOException {
         long[] taken = {0};
-        long bytes = new Lines(in).forEach((source, start, length) -> {
+        return new Lines(in).forEach((source, start, length) -> {
             taken[0] += length + 2; // at least what its encoding adds
 
             if (taken[0] > MOST_BYTES) {
                 throw new ParameterException(
                         spec.commandLine(),
                         "the input has more than " + MOST_BYTES
-                                + " bytes, which do not fit into one batch of any limits.batch-size; append without --expect and --writer-epoch");
+                                + " bytes, which do not fit into one batch of any limits.batch-size; append without "
+                                + conditions());
             }
             if (!skips(source, start, length)) {
                 batch.add(record(source, start, length));
             }
         });
-        if (!batch.isEmpty()) {
-            acknowledged.accept(walnut.append(log, condition, batch.toArray(Record[]::new)));
-        }
-        return bytes;
     }
 }

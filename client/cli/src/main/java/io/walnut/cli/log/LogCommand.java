@@ -6,6 +6,7 @@ import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.io.IOException;
@@ -58,6 +59,13 @@ public final class LogCommand implements Runnable {
         @Option(names = "--if-absent", description = "Succeed if the log already exists.")
         boolean ifAbsent;
 
+        @Option(
+                names = "--partitions",
+                paramLabel = "COUNT",
+                description = "Create the logs LOG/0, LOG/1 and so on, over which appends to LOG are spread by key.")
+        @Nullable
+        Integer partitions;
+
         @Mixin
         SettingsOptions settings = new SettingsOptions();
 
@@ -68,9 +76,26 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             LogSettings limits = settings.on(LogSettings.KEEP_ALL);
+            if (partitions != null) {
+                createPartitions(walnut.partitioned(log), partitions, limits);
+                return;
+            }
             LogInfo created = ifAbsent ? walnut.createLogIfAbsent(log, limits) : walnut.createLog(log, limits);
             client.output.print(terminal, LogRows.row(created));
             KafkaLogs.warnIfHidden(walnut, created, terminal);
+        }
+
+        private void createPartitions(PartitionedLog logs, int count, LogSettings limits) throws IOException {
+            UsageErrors.require(client.spec, "--partitions", count, 1);
+            if (ifAbsent) {
+                logs.createIfAbsent(count, limits);
+            } else {
+                logs.create(count, limits);
+            }
+            Map<String, @Nullable Object> created = new LinkedHashMap<>();
+            created.put("name", log);
+            created.put("partitions", logs.logs().size());
+            client.output.print(terminal, created);
         }
     }
 
@@ -221,6 +246,9 @@ public final class LogCommand implements Runnable {
                         "Allow this for " + KafkaLogs.GROUPS + ", although Kafka consumer groups lose their offsets.")
         boolean force;
 
+        @Option(names = "--partitions", description = "Delete the logs LOG/0, LOG/1 and so on, instead of the log LOG.")
+        boolean partitions;
+
         Rm(Terminal terminal) {
             super(terminal);
         }
@@ -228,7 +256,11 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             KafkaLogs.protectGroups(client.spec, log, force);
-            walnut.delete(log);
+            if (partitions) {
+                walnut.partitioned(log).delete();
+            } else {
+                walnut.delete(log);
+            }
             Map<String, @Nullable Object> removed = new LinkedHashMap<>();
             removed.put("removed", log);
             client.output.print(terminal, removed);

@@ -10,6 +10,7 @@ import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prints records. The table format is the value and a newline, so that an appended file comes back byte for byte; JSON has the
@@ -31,6 +32,11 @@ public final class RecordPrinter {
     }
 
     public void print(StoredRecord record) throws IOException {
+        print(record, null);
+    }
+
+    /** Also prints the partition of the record in JSON, unless that is null. */
+    public void print(StoredRecord record, @Nullable String partition) throws IOException {
         if (output == Output.TABLE && terminal.screen()) {
             terminal.print(new String(record.value(), StandardCharsets.UTF_8));
         } else if (output == Output.TABLE) {
@@ -38,9 +44,10 @@ public final class RecordPrinter {
             terminal.write(NEWLINE);
         } else if (output == Output.JSON && !endless) {
             terminal.write((printed == 0 ? "[\n" : ",\n").getBytes(StandardCharsets.UTF_8));
-            terminal.write(terminal.shown(Output.json(fields(record))).getBytes(StandardCharsets.UTF_8));
+            terminal.write(
+                    terminal.shown(Output.json(fields(record, partition))).getBytes(StandardCharsets.UTF_8));
         } else {
-            terminal.print(Output.json(fields(record)));
+            terminal.print(Output.json(fields(record, partition)));
         }
         printed++;
     }
@@ -52,8 +59,11 @@ public final class RecordPrinter {
         terminal.flush();
     }
 
-    private static Map<String, Object> fields(StoredRecord record) {
+    private static Map<String, Object> fields(StoredRecord record, @Nullable String partition) {
         Map<String, Object> fields = new LinkedHashMap<>();
+        if (partition != null) {
+            fields.put("log", partition);
+        }
         fields.put("offset", record.offset());
         fields.put("timestamp", record.timestamp().toString());
         record.key().ifPresent(key -> put(fields, "key", key));

@@ -1,6 +1,8 @@
 package io.walnut.cli.read;
 
+import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.FilterOptions;
 import io.walnut.cli.options.NodeOption;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
@@ -12,6 +14,7 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -30,7 +33,9 @@ import picocli.CommandLine.Spec;
 public final class ReadCommand implements Callable<Integer>, PrintingCommand {
     private final Terminal terminal;
 
-    @Parameters(paramLabel = "LOG", description = "Name of the log.")
+    @Parameters(
+            paramLabel = "LOG",
+            description = "Name of the log, or of partitions, which are printed one after the other.")
     String log;
 
     @Option(
@@ -46,6 +51,9 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
     NodeOption node;
 
     @Mixin
+    FilterOptions filter;
+
+    @Mixin
     ClientOptions client;
 
     @Spec
@@ -57,26 +65,32 @@ public final class ReadCommand implements Callable<Integer>, PrintingCommand {
 
     @Override
     public Integer call() throws IOException {
-        try (Walnut walnut = node.connect(client, terminal)) {
-            ReadOptions options = options(walnut);
-            RecordPrinter printer = new RecordPrinter(terminal, client.output, false);
-            try (LogReader reader = walnut.read(log, options)) {
-                for (StoredRecord record : reader) {
-                    printer.print(record);
-                }
-                printer.end();
-            } finally {
-                terminal.flush();
-            }
-        }
-        return ExitCode.OK;
-    }
-
-    private ReadOptions options(Walnut walnut) {
         from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
         max.ifPresent(count -> UsageErrors.require(spec, "--max", count, 1));
-        ReadOptions options =
-                ReadOptions.from(from.orElseGet(() -> node.describe(walnut, log).startOffset()));
-        return node.applyTo(max.map(options::max).orElse(options), terminal);
+        try (Walnut walnut = node.connect(client, terminal)) {
+            // An offset belongs to one log.
+            List<String> partitions =
+                    from.isPresent() ? List.of() : Partitions.of(walnut, log, () -> node.describe(walnut, log));
+            RecordPrinter printer = new RecordPrinter(terminal, client.output, false);
+            long left = max.orElse(Long.MAX_VALUE);
+            for (String name : partitions.isEmpty() ? List.of(log) : partitions) {
+                ReadOptions range = ReadOptions.from(
+                                from.orElseGet(() -> node.describe(walnut, name).startOffset()))
+                        .max(left);
+                try (LogReader reader = walnut.read(name, filter.applyTo(node.applyTo(range), terminal))) {
+                    for (StoredRecord record : reader) {
+                        printer.print(record, partitions.isEmpty() ? null : name);
+                        left--;
+                    }
+                } finally {
+                    terminal.flush();
+                }
+                if (left == 0) {
+                    break;
+                }
+            }
+            printer.end();
+        }
+        return ExitCode.OK;
     }
 }

@@ -1,6 +1,7 @@
 package io.walnut.cli.tail;
 
 import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.FilterOptions;
 import io.walnut.cli.options.NodeOption;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.ExitCode;
@@ -54,6 +55,9 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
     NodeOption node;
 
     @Mixin
+    FilterOptions filter;
+
+    @Mixin
     ClientOptions client;
 
     @Spec
@@ -98,7 +102,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         UsageErrors.require(spec, "--lines", lines, 0);
         from.ifPresent(offset -> UsageErrors.require(spec, "--from", offset, 0));
         if (from.isPresent()) {
-            return Optional.of(node.applyTo(ReadOptions.from(from.get()), terminal));
+            return Optional.of(filter.applyTo(node.applyTo(ReadOptions.from(from.get())), terminal));
         }
         LogInfo described = node.describe(walnut, log);
         long start = findStart(walnut, described);
@@ -108,7 +112,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         }
         ReadOptions options = ReadOptions.from(start);
         // Without a limit, records that are appended meanwhile would be printed, too.
-        return Optional.of(node.applyTo(follow ? options : options.max(count), terminal));
+        return Optional.of(filter.applyTo(node.applyTo(follow ? options : options.max(count)), terminal));
     }
 
     /**
@@ -139,7 +143,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
     private long countRecords(Walnut walnut, long from, long to, long limit) {
         ReadOptions range = ReadOptions.from(from).max(limit).skipTrimmed().skipLost();
         long count = 0;
-        try (LogReader reader = walnut.read(log, node.unfiltered(range))) {
+        try (LogReader reader = walnut.read(log, node.applyTo(range))) {
             for (StoredRecord record : reader) {
                 if (record.offset() >= to) {
                     break;

@@ -1,0 +1,68 @@
+package io.walnut.cli.get;
+
+import io.walnut.cli.log.Partitions;
+import io.walnut.cli.options.ClientOptions;
+import io.walnut.cli.options.NodeOption;
+import io.walnut.cli.output.ExitCode;
+import io.walnut.cli.output.PrintingCommand;
+import io.walnut.cli.output.RecordPrinter;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.PartitionedLog;
+import io.walnut.client.ReadOptions;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** {@code walnut get LOG KEY}. */
+@Command(
+        name = "get",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Print the newest record of a key in a log that is compacted by key.",
+            "With --output json, also print its offset. Exit with 8 if the key is absent."
+        })
+public final class GetCommand implements Callable<Integer>, PrintingCommand {
+    private final Terminal terminal;
+
+    @Parameters(index = "0", paramLabel = "LOG", description = "Name of the log, or of its partitions.")
+    String log;
+
+    @Parameters(index = "1", paramLabel = "KEY", description = "Key of the record.")
+    String key;
+
+    @Mixin
+    NodeOption node;
+
+    @Mixin
+    ClientOptions client;
+
+    public GetCommand(Terminal terminal) {
+        this.terminal = terminal;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        byte[] bytes = key.getBytes(StandardCharsets.UTF_8);
+        try (Walnut walnut = node.connect(client, terminal)) {
+            List<String> partitions = Partitions.of(walnut, log, () -> node.describe(walnut, log));
+            String name =
+                    partitions.isEmpty() ? log : partitions.get(PartitionedLog.partitionOf(bytes, partitions.size()));
+            Optional<StoredRecord> record = walnut.get(name, bytes, node.applyTo(ReadOptions.from(0)));
+            if (record.isEmpty()) {
+                terminal.err().println("walnut: the key is absent from log '" + name + "'");
+                return ExitCode.NOT_OK;
+            }
+            RecordPrinter printer = new RecordPrinter(terminal, client.output, true);
+            printer.print(record.get(), partitions.isEmpty() ? null : name);
+            printer.end();
+            return ExitCode.OK;
+        }
+    }
+}

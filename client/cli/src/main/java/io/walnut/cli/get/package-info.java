@@ -1,0 +1,5 @@
+/** The command {@code get}. */
+@NullMarked
+package io.walnut.cli.get;
+
+import org.jspecify.annotations.NullMarked;
