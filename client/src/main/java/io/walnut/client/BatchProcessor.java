@@ -2,12 +2,11 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.ErrorCode;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 final class BatchProcessor {
     /** A limit that has been halved doubles after this many commits, so that few calls of the handler are wasted. */
     private static final int COMMITS_BEFORE_GROWTH = 16;
+
+    /** After this many failed conditions on a key in a row, the lease ends, so that a listener loads its state again. */
+    private static final int MAX_CONFLICTS = 8;
 
     /** The settings that all logs of a worker share. */
     record Options(
@@ -79,8 +81,7 @@ final class BatchProcessor {
             }
             DeadLetterPolicy policy = Objects.requireNonNull(options.deadLetters(), "otherwise the failure is thrown");
             boolean last = attempts == policy.attempts();
-            // Also checked after the last attempt, because a handler may fail only because its program is shutting
-            // down.
+            // Also after the last attempt: the handler may have failed because its program is shutting down.
             if (stopped.await(last ? 0 : policy.pause().toNanos(), TimeUnit.NANOSECONDS)) {
                 return;
             }
@@ -93,35 +94,58 @@ final class BatchProcessor {
 
     /** Returns null if the results are stored, or a failure for which one of the records, or their number, may be the reason. */
     private @Nullable Exception attempt(List<StoredRecord> records) throws Exception {
-        List<LogAppend> results;
-        try {
-            results = joined(Objects.requireNonNull(
-                    options.handler().process(lease.log(), new ArrayList<>(records)),
-                    "the handler returned null; expected a list, which may be empty"));
-        } catch (Exception | StackOverflowError e) { // deeply nested input overflows the stack of a parser
-            if (options.deadLetters() == null || !DeadLetterPolicy.countsAsAttempt(e)) {
-                throw e;
-            }
-            onFailure.accept(e);
-            return e instanceof Exception exception ? exception : new ExecutionException(e);
-        }
-        try {
-            commit(results, records.get(records.size() - 1).offset() + 1);
-        } catch (WalnutException e) {
-            if (e instanceof WalnutException.RecordTooLarge && records.size() > 1) {
-                setLimit((records.size() + 1) / 2);
-            } else if (options.deadLetters() != null && refusesContent(e)) {
+        for (int conflicts = 1; ; conflicts++) {
+            List<LogAppend> results;
+            try {
+                results = List.copyOf(Objects.requireNonNull(
+                        options.handler().process(lease.log(), new ArrayList<>(records)),
+                        "the handler returned null; expected a list, which may be empty"));
+            } catch (Exception | StackOverflowError e) { // deeply nested input overflows the stack of a parser
+                if (options.deadLetters() == null || !DeadLetterPolicy.countsAsAttempt(e)) {
+                    throw e;
+                }
                 onFailure.accept(e);
-            } else {
-                throw e;
+                return e instanceof Exception exception ? exception : new ExecutionException(e);
             }
-            return e;
+            try {
+                commit(
+                        WorkerResults.join(results, records.size()),
+                        records.get(records.size() - 1).offset() + 1);
+            } catch (WalnutException.KeyMismatch e) {
+                // Another writer came first, which is not the fault of a record.
+                if (e.mayHaveBeenApplied()
+                        || conflicts == MAX_CONFLICTS
+                        || stopped.await(
+                                ThreadLocalRandom.current().nextLong(1L << conflicts), TimeUnit.MILLISECONDS)) {
+                    throw e;
+                }
+                continue;
+            } catch (WalnutException | WorkerResults.NotJoinable e) {
+                return refused(e, records.size());
+            }
+            if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {
+                setLimit((int) Math.min(options.maxRecords(), 2L * limit));
+            }
+            options.listener().committed(lease.log(), List.copyOf(records), results);
+            return null;
         }
-        if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {
-            setLimit((int) Math.min(options.maxRecords(), 2L * limit));
+    }
+
+    /** Returns the failure if a smaller batch or a dead letter can get past it, and otherwise throws it. */
+    private Exception refused(Exception failure, int records) throws Exception {
+        if (failure instanceof WalnutException e && (e.mayHaveBeenApplied() || !refusesContent(e))) {
+            throw failure;
         }
-        options.listener().committed(lease.log(), List.copyOf(records), results);
-        return null;
+        if (records > 1
+                && (failure instanceof WalnutException.RecordTooLarge
+                        || failure instanceof WorkerResults.NotJoinable)) {
+            setLimit((records + 1) / 2);
+        } else if (options.deadLetters() != null) {
+            onFailure.accept(failure);
+        } else {
+            throw failure;
+        }
+        return failure;
     }
 
     private void setLimit(int records) {
@@ -131,7 +155,8 @@ final class BatchProcessor {
 
     private static boolean refusesContent(WalnutException failure) {
         return failure.code() == ErrorCode.ERROR_CODE_RECORD_TOO_LARGE
-                || failure.code() == ErrorCode.ERROR_CODE_INVALID_ARGUMENT;
+                || failure.code() == ErrorCode.ERROR_CODE_INVALID_ARGUMENT
+                || failure instanceof WalnutException.IdempotencyConflict;
     }
 
     private void giveUp(StoredRecord record, Exception failure, DeadLetterPolicy policy) throws Exception {
@@ -160,19 +185,5 @@ final class BatchProcessor {
                 results,
                 CursorMove.of(lease.log(), lease.cursor(), cursor, next).under(lease));
         cursor = next;
-    }
-
-    private static List<LogAppend> joined(List<LogAppend> appends) {
-        record Target(String log, AppendCondition condition) {}
-        Map<Target, List<Record>> records = new LinkedHashMap<>();
-        for (LogAppend append : appends) {
-            if (!append.records().isEmpty()) {
-                records.computeIfAbsent(new Target(append.log(), append.condition()), target -> new ArrayList<>())
-                        .addAll(append.records());
-            }
-        }
-        List<LogAppend> joined = new ArrayList<>();
-        records.forEach((target, all) -> joined.add(new LogAppend(target.log(), target.condition(), all)));
-        return joined;
     }
 }

@@ -46,7 +46,8 @@ public final class Worker implements AutoCloseable {
          * Returns what to append for these records. If it throws, nothing is stored, and the records are delivered again.
          *
          * @param records one or more records of the log, in order
-         * @return may be empty. Appends to the same log are joined, and must have the same condition
+         * @return may be empty. Appends to the same log are joined. If they have different conditions, idempotency keys or conditions on
+         *     keys, the handler is called again with fewer records. It is also called again if a condition on a key fails
          */
         List<LogAppend> process(String log, List<StoredRecord> records) throws Exception;
     }
@@ -68,7 +69,7 @@ public final class Worker implements AutoCloseable {
          * Called when the results of the latest call of the handler for this log are stored. If the worker cannot find out whether they
          * are, it calls {@link #lost} instead.
          *
-         * @param results what the handler returned, with one append for each log
+         * @param results what the handler returned, including appends that were skipped because their idempotency key was a repeat
          */
         default void committed(String log, List<StoredRecord> records, List<LogAppend> results) throws Exception {}
 
@@ -159,9 +160,9 @@ public final class Worker implements AutoCloseable {
          * records. When one of them has used up its attempts, the worker appends it as a {@link DeadLetter} and moves the cursor past it,
          * in one atomic step.
          *
-         * <p>An attempt fails if the handler throws, or if its results are too large or malformed. Interrupts, {@linkplain
-         * WalnutException#retryable retryable} failures of the cluster, and errors other than {@link StackOverflowError} do not count.
-         * The count starts again when the log is assigned again.
+         * <p>An attempt fails if the handler throws, or if its results are too large, are malformed or reuse an idempotency key for other
+         * records. Failed conditions, interrupts, {@linkplain WalnutException#retryable retryable} failures of the cluster, and errors
+         * other than {@link StackOverflowError} do not count. The count starts again when the log is assigned again.
          *
          * @param log the dead-letter log, which may be partitioned. The worker creates it if it is missing
          * @param attempts 1 or more

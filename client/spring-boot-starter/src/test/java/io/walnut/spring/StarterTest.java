@@ -11,6 +11,7 @@ import io.walnut.client.LogAppend;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.client.Worker;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -26,6 +27,7 @@ import org.springframework.boot.health.contributor.Status;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
 
 /** Spring Boot applications against real nodes. With two nodes, stopping one takes the majority away. */
 @WalnutCluster(nodes = 2)
@@ -80,6 +82,32 @@ class StarterTest {
             assertThat(requests(application, "AppendStream", "OK")).isEqualTo(2);
             assertThat(requests(application, "AppendStream", "LOG_SEALED")).isEqualTo(1);
             assertThat(requests(application, "CreateLog", "LOG_EXISTS")).isEqualTo(1);
+        }
+    }
+
+    static class Billing {
+        @Bean
+        Worker billing(Walnut walnut) {
+            return walnut.worker("billing", "bills")
+                    .lease(Duration.ofHours(1))
+                    .deadLetters("bad-bills", 1)
+                    .start((log, records) -> {
+                        throw new IllegalArgumentException("no amount");
+                    });
+        }
+    }
+
+    @Test
+    void aWorkerBeanReleasesItsLogBeforeTheClientIsClosed() {
+        try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
+            walnut.createLog("bills");
+            walnut.append("bills", RECORD);
+            runner.withUserConfiguration(Billing.class).run(context -> {
+                assertThat(context).hasSingleBean(Worker.class);
+                await().atMost(LIMIT).until(() -> walnut.cursor("bills", "billing").orElse(0) == 1);
+            });
+            assertThat(walnut.describe("bad-bills").endOffset()).isOne();
+            assertThat(walnut.cursors("bills").get(0).leaseOwner()).isNull();
         }
     }
 

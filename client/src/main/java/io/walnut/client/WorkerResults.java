@@ -1,0 +1,50 @@
+package io.walnut.client;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Turns the results of a {@link Worker.Handler} into one atomic append, which has one batch and one condition for each log. */
+final class WorkerResults {
+    /** Thrown if the appends to a log cannot share a batch. */
+    static final class NotJoinable extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        NotJoinable(String log) {
+            super(
+                    "the handler returned appends to log '" + log
+                            + "' that each need their own condition; expected one condition for each log and record: put the results into one append");
+        }
+    }
+
+    private WorkerResults() {}
+
+    /**
+     * Joins the appends to each log. Equal conditions with keys are joined only if they come from one record. Otherwise a repeated id would
+     * be stored twice, and the second of two updates of a key would overwrite the first without having seen it.
+     *
+     * @param inputs the number of records from which the results were made
+     */
+    static List<LogAppend> join(List<LogAppend> results, int inputs) throws NotJoinable {
+        record Batch(AppendCondition condition, List<Record> records) {}
+        Map<String, Batch> batches = new LinkedHashMap<>();
+        for (LogAppend append : results) {
+            if (append.records().isEmpty()) {
+                continue;
+            }
+            Batch batch = batches.get(append.log());
+            if (batch == null) {
+                batches.put(append.log(), new Batch(append.condition(), new ArrayList<>(append.records())));
+            } else if (batch.condition().equals(append.condition())
+                    && (inputs == 1 || !batch.condition().hasKeys())) {
+                batch.records().addAll(append.records());
+            } else {
+                throw new NotJoinable(append.log());
+            }
+        }
+        List<LogAppend> joined = new ArrayList<>();
+        batches.forEach((log, batch) -> joined.add(new LogAppend(log, batch.condition(), batch.records())));
+        return joined;
+    }
+}

@@ -1,0 +1,386 @@
+package io.walnut.node.client;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.walnut.client.AppendCondition;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.Header;
+import io.walnut.client.LogAppend;
+import io.walnut.client.LogReader;
+import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.client.Worker;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Callbacks, smaller batches, results with keys, and dead letters. */
+class WorkerBatchesTest extends WithNode {
+    private static final byte[] KEY = {1};
+
+    private List<String> events = new CopyOnWriteArrayList<>();
+    private List<Exception> failures = new CopyOnWriteArrayList<>();
+    private int tests;
+    private String in = "";
+    private String out = "";
+    private String dead = "";
+
+    private class EventListener implements Worker.Listener {
+        private final List<String> events = WorkerBatchesTest.this.events;
+
+        @Override
+        public void assigned(String log, long offset) {
+            events.add("assigned " + offset);
+        }
+
+        @Override
+        public void committed(String log, List<StoredRecord> records, List<LogAppend> results) {
+            events.add(
+                    "committed " + records.stream().map(WorkerBatchesTest::text).toList() + " at "
+                            + walnut.cursor(log, in).orElseThrow());
+        }
+
+        @Override
+        public void deadLettered(DeadLetter letter) {
+            events.add("dead " + letter.offset());
+        }
+
+        @Override
+        public void lost(String log) {
+            events.add("lost");
+        }
+    }
+
+    @BeforeEach
+    void createLogs() {
+        tests++;
+        in = "in" + tests;
+        out = "out" + tests;
+        dead = "dead" + tests;
+        walnut.createLog(in);
+        walnut.createLog(out, LogSettings.KEEP_ALL.withCompactByKey(true));
+        // New lists, because a worker with a short lease can outlive its test.
+        events = new CopyOnWriteArrayList<>();
+        failures = new CopyOnWriteArrayList<>();
+    }
+
+    @Test
+    void theListenerHearsOfEachCommitBetweenAssignedAndLost() throws Exception {
+        input("old", "a", "b", "c");
+        walnut.commitCursor(in, in, 1);
+        drain(worker().maxRecords(2), each(this::copy));
+        assertThat(events).containsExactly("assigned 1", "committed [a, b] at 3", "committed [c] at 4", "lost");
+    }
+
+    @Test
+    void aListenerThatFailsIsAssignedTheLogAgainAfterTheCommit() throws Exception {
+        input("a", "b");
+        Worker.Listener failing = new EventListener() {
+            @Override
+            public void committed(String log, List<StoredRecord> records, List<LogAppend> results) {
+                throw new IllegalStateException("broken state");
+            }
+        };
+        drain(withDeadLetters(1).lease(Duration.ofSeconds(1)).maxRecords(1).listener(failing), each(this::copy));
+        assertThat(events).containsSubsequence("assigned 0", "lost", "assigned 1");
+        assertThat(values(out)).containsExactly("a", "b");
+        assertThat(walnut.list(dead)).isEmpty();
+    }
+
+    @Test
+    void resultsThatAreTooLargeHalveTheBatchUntilTheyShrinkAgain() throws Exception {
+        input(IntStream.range(0, 200).mapToObj(Integer::toString).toArray(String[]::new));
+        Record large = Record.of(new byte[1_000_000]);
+        List<Integer> sizes = new CopyOnWriteArrayList<>();
+        drain(worker().maxRecords(40), (log, records) -> {
+            sizes.add(records.size());
+            // On the way down, these exceed the limits of the client, of a message and of a batch.
+            boolean inflated = records.getFirst().offset() == 0 && records.size() > 2;
+            return each(record -> inflated ? LogAppend.to(out, large) : copy(record))
+                    .process(log, records);
+        });
+        assertThat(values(out)).isEqualTo(values(in));
+        assertThat(sizes).startsWith(40, 20, 10, 5, 2, 3).contains(6);
+        assertThat(failures).isEmpty();
+    }
+
+    @Test
+    void onlyTheFailingRecordBecomesADeadLetter() throws Exception {
+        Record poison = Record.of(KEY, "poison".getBytes(UTF_8)).withHeaders(Header.of("trace", KEY));
+        walnut.append(in, record("a"), record("b"), poison, record("flaky"), record("c"));
+        Map<String, Integer> attempts = new ConcurrentHashMap<>();
+        drain(
+                withDeadLetters(3),
+                (log, records) -> each(record -> {
+                            int attempt = records.size() == 1 ? attempts.merge(text(record), 1, Integer::sum) : 0;
+                            if (text(record).equals("poison") || (text(record).equals("flaky") && attempt < 3)) {
+                                throw new IllegalStateException("no price", new IOException("no file"));
+                            }
+                            return copy(record);
+                        })
+                        .process(log, records));
+
+        assertThat(values(out)).containsExactly("a", "b", "flaky", "c");
+        assertThat(attempts).containsEntry("poison", 3);
+        assertThat(events).containsSequence("committed [a, b] at 2", "dead 2", "committed [flaky] at 4");
+        assertThat(records(dead)).singleElement().satisfies(letter -> {
+            assertThat(DeadLetter.of(letter))
+                    .isEqualTo(new DeadLetter(
+                            in,
+                            2,
+                            in,
+                            3,
+                            "java.lang.IllegalStateException: no price; caused by java.io.IOException: no file",
+                            true));
+            assertThat(text(letter)).isEqualTo("poison");
+            assertThat(letter.key().orElseThrow()).isEqualTo(KEY);
+            assertThat(letter.headers().getFirst().name()).isEqualTo("trace");
+        });
+    }
+
+    @Test
+    void aRefusedDeadLetterDoesNotMoveTheCursor() throws Exception {
+        input("a");
+        walnut.createLog(dead);
+        walnut.seal(dead);
+        assertHeldUp(withDeadLetters(1), WorkerBatchesTest::reject, WalnutException.LogSealed.class);
+    }
+
+    @Test
+    void aRefusedMoveStoresNoDeadLetter() throws Exception {
+        input("a");
+        assertHeldUp(
+                withDeadLetters(1),
+                (log, records) -> {
+                    String owner = Objects.requireNonNull(
+                            walnut.cursors(log).getFirst().leaseOwner());
+                    walnut.leaseCursor(log, in, owner, Duration.ofHours(1));
+                    return reject(log, records);
+                },
+                WalnutException.Fenced.class);
+    }
+
+    @Test
+    void anOutageInTheHandlerMakesNoDeadLetter() throws Exception {
+        input("a");
+        try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                Walnut other = Walnut.builder()
+                        .endpoints("127.0.0.1:" + silent.getLocalPort())
+                        .deadline(Duration.ofMillis(50))
+                        .build()) {
+            assertHeldUp(
+                    withDeadLetters(1),
+                    each(_ -> copy(other.get(out, KEY).orElseThrow())),
+                    WalnutException.Unavailable.class);
+        }
+    }
+
+    @Test
+    void aMissingLogForResultsMakesNoDeadLetter() throws Exception {
+        input("a");
+        assertHeldUp(
+                withDeadLetters(1),
+                each(record -> LogAppend.to("missing", record.record())),
+                WalnutException.LogNotFound.class);
+    }
+
+    @Test
+    void resultsThatCanNeverBeStoredMakeDeadLetters() throws Exception {
+        input("large", "name", "a", "conflict", "deep", "b");
+        walnut.append(out, AppendCondition.idempotencyKey("used"), record("first"));
+        drain(withDeadLetters(1), each(record -> switch (text(record)) {
+            case "large" -> LogAppend.to(out, Record.of(new byte[2 << 20]));
+            case "name" -> LogAppend.to("no name", record.record());
+            case "conflict" -> copy(record).onlyIf(AppendCondition.idempotencyKey("used"));
+            case "deep" -> throw new StackOverflowError();
+            default -> copy(record);
+        }));
+        assertThat(values(out)).containsExactly("first", "a", "b");
+        assertThat(values(dead)).containsExactly("large", "name", "conflict", "deep");
+    }
+
+    @Test
+    void aRecordWithNoRoomForItsErrorLeavesADescription() throws Exception {
+        Header[] headers =
+                Collections.nCopies(Record.MAX_HEADERS, Header.of("h", KEY)).toArray(Header[]::new);
+        walnut.append(in, Record.of(new byte[1 << 20]), record("a").withHeaders(headers), Record.delete(KEY));
+        drain(withDeadLetters(1), WorkerBatchesTest::reject);
+        assertThat(records(dead)).map(DeadLetter::of).map(DeadLetter::complete).containsExactly(false, false, true);
+    }
+
+    @Test
+    void closingDoesNotWaitForTheNextAttempt() throws Exception {
+        input("a");
+        try (Worker _ = worker().deadLetters(dead, 2, Duration.ofDays(1)).start(WorkerBatchesTest::reject)) {
+            await("the first attempt", () -> !failures.isEmpty());
+        }
+        assertThat(events).containsExactly("assigned 0", "lost");
+    }
+
+    @Test
+    void resultsWithIdempotencyKeysAreStoredOncePerKey() throws Exception {
+        input("a", "a", "b", "a", "c", "c", "b", "d");
+        drain(worker(), each(record -> copy(record).onlyIf(AppendCondition.idempotencyKey(text(record)))));
+        assertThat(values(out)).containsExactly("a", "b", "c", "d");
+        assertThat(failures).isEmpty();
+    }
+
+    @Test
+    void oneRecordCannotHaveTwoConditionsOnALog() throws Exception {
+        input("same", "other");
+        drain(
+                withDeadLetters(1),
+                (log, records) -> records.stream()
+                        .flatMap(record -> Stream.of("same", text(record))
+                                .map(id -> copy(record).onlyIf(AppendCondition.idempotencyKey(id))))
+                        .toList());
+        assertThat(values(out)).containsExactly("same", "same");
+        assertThat(records(dead))
+                .map(letter -> DeadLetter.of(letter).error())
+                .singleElement()
+                .asString()
+                .contains("expected one condition for each log");
+    }
+
+    @Test
+    void conditionalUpdatesLoseNothingToTheirBatchOrToARival() throws Exception {
+        input("a", "b", "c", "d");
+        walnut.append(out, Record.of(KEY, new byte[0]));
+        AtomicBoolean rival = new AtomicBoolean(true);
+        drain(withDeadLetters(1), (log, records) -> {
+            List<LogAppend> results = each(record -> extendValue(text(record))).process(log, records);
+            if (records.size() == 1 && rival.getAndSet(false)) {
+                walnut.appendAll(List.of(extendValue("!")));
+            }
+            return results;
+        });
+        assertThat(text(walnut.get(out, KEY).orElseThrow())).isEqualTo("!abcd");
+        assertThat(failures).isEmpty();
+    }
+
+    private LogAppend extendValue(String suffix) {
+        StoredRecord old = walnut.get(out, KEY).orElseThrow();
+        return LogAppend.to(out, Record.of(KEY, (text(old) + suffix).getBytes(UTF_8)))
+                .onlyIf(AppendCondition.keyAt(KEY, old.offset()));
+    }
+
+    @Test
+    void aConditionThatKeepsFailingEndsTheAssignment() throws Exception {
+        input("a");
+        assertHeldUp(
+                withDeadLetters(1),
+                each(record -> copy(record).onlyIf(AppendCondition.keyAt(KEY, 7))),
+                WalnutException.KeyMismatch.class);
+    }
+
+    @Test
+    void aWorkerTakesAllPartitionsOfANameIncludingNewOnes() throws Exception {
+        walnut.partitioned("parts").create(2, LogSettings.KEEP_ALL);
+        PartitionedLog letters = walnut.partitioned(dead);
+        letters.create(3, LogSettings.KEEP_ALL);
+        String target = letters.logs().get(PartitionedLog.partitionOf(KEY, 3));
+        try (Worker worker = walnut.worker(in, "parts")
+                .lease(Duration.ofSeconds(1))
+                .onFailure((log, e) -> {})
+                .deadLetters(dead, 1)
+                .start(WorkerBatchesTest::reject)) {
+            await("both partitions", () -> worker.logs().equals(Set.of("parts/0", "parts/1")));
+            walnut.createLog("parts/2");
+            walnut.append("parts/2", Record.of(KEY, KEY));
+            await("the dead letter", () -> !records(target).isEmpty());
+        }
+        assertThat(records(target)).map(letter -> DeadLetter.of(letter).log()).containsExactly("parts/2");
+    }
+
+    @Test
+    void badSettingsAndOrdinaryRecordsAreRefused() {
+        assertThatThrownBy(() -> withDeadLetters(0)).hasMessageContaining("expected 1 or more");
+        assertThatThrownBy(() -> worker().deadLetters(dead, 1, Duration.ofMillis(-1)))
+                .hasMessageContaining("expected 0 to 1 day");
+        assertThatThrownBy(() -> worker().deadLetters(in + "/0", 1)).hasMessageContaining("its own dead letters");
+        assertThatThrownBy(() -> DeadLetter.of(new StoredRecord(0, Instant.EPOCH, record("a"))))
+                .hasMessageContaining("expected a dead letter");
+    }
+
+    /** The lease is so long that the log is assigned only once. */
+    private Worker.Builder worker() {
+        List<Exception> reported = failures;
+        return walnut.worker(in, in)
+                .lease(Duration.ofHours(1))
+                .listener(new EventListener())
+                .onFailure((log, e) -> reported.add(e));
+    }
+
+    private Worker.Builder withDeadLetters(int attempts) {
+        return worker().deadLetters(dead, attempts, Duration.ZERO);
+    }
+
+    private void drain(Worker.Builder worker, Worker.Handler handler) throws Exception {
+        long end = walnut.describe(in).endOffset();
+        try (Worker _ = worker.start(handler)) {
+            await("the end of the input", () -> walnut.cursor(in, in).orElse(0) == end);
+        } catch (AssertionError e) {
+            throw new AssertionError("the worker reported " + failures, e);
+        }
+    }
+
+    private void assertHeldUp(Worker.Builder worker, Worker.Handler handler, Class<?> failure) throws Exception {
+        try (Worker _ = worker.start(handler)) {
+            await("the end of the assignment", () -> events.size() > 1);
+        }
+        assertThat(events).containsExactly("assigned 0", "lost");
+        assertThat(failures).hasAtLeastOneElementOfType(failure);
+        assertThat(walnut.cursor(in, in)).hasValue(0);
+        assertThat(walnut.list(dead)).allMatch(log -> log.endOffset() == 0);
+    }
+
+    private void input(String... values) {
+        walnut.append(in, Stream.of(values).map(WithNode::record).toArray(Record[]::new));
+    }
+
+    private List<StoredRecord> records(String log) {
+        List<StoredRecord> records = new ArrayList<>();
+        try (LogReader reader = walnut.read(log, 0)) {
+            reader.forEach(records::add);
+        }
+        return records;
+    }
+
+    private static Worker.Handler each(Function<StoredRecord, LogAppend> result) {
+        return (log, records) -> records.stream().map(result).toList();
+    }
+
+    private LogAppend copy(StoredRecord record) {
+        return LogAppend.to(out, record.record());
+    }
+
+    private static List<LogAppend> reject(String log, List<StoredRecord> records) throws IOException {
+        throw new IOException("cannot process " + records.size() + " records of " + log);
+    }
+
+    private static String text(StoredRecord record) {
+        return new String(record.value(), UTF_8);
+    }
+}
