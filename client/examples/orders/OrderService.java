@@ -4,9 +4,8 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.LogAppend;
-import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
-import io.walnut.client.ReadOptions;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
@@ -15,10 +14,7 @@ import io.walnut.client.Worker;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Executors;
 
 /**
@@ -30,22 +26,22 @@ import java.util.concurrent.Executors;
  * </pre>
  */
 public final class OrderService {
-    private static final List<String> ORDERS = List.of("orders/0", "orders/1", "orders/2", "orders/3");
+    private static final String ORDERS = "orders";
     private static final String INVOICES = "invoices";
     private static final String TOTALS = "totals";
-    private static final Duration RETENTION = Duration.ofHours(1);
+    private static final byte[] ALL_ORDERS = "all".getBytes(UTF_8);
     private static final Duration LEASE = Duration.ofSeconds(3);
-    private static final int MAX_ATTEMPTS = 20;
 
     private record Answer(int status, String text) {}
 
     private record Totals(long orders, long cents) {}
 
     private final Walnut walnut;
-    private final List<OrderLog> orderLogs = ORDERS.stream().map(OrderLog::new).toList();
+    private final PartitionedLog orders;
 
     private OrderService(Walnut walnut) {
         this.walnut = walnut;
+        this.orders = walnut.partitioned(ORDERS);
     }
 
     public static void main(String[] args) throws IOException {
@@ -57,20 +53,21 @@ public final class OrderService {
     }
 
     private void start(int port) throws IOException {
-        LogSettings forAnHour = LogSettings.KEEP_ALL.withMaxAge(RETENTION);
-        ORDERS.forEach(log -> walnut.createLogIfAbsent(log, forAnHour));
+        LogSettings forAnHour = LogSettings.KEEP_ALL.withMaxAge(Duration.ofHours(1));
+        orders.createIfAbsent(4, forAnHour);
         walnut.createLogIfAbsent(INVOICES, forAnHour);
-        walnut.createLogIfAbsent(TOTALS, LogSettings.KEEP_ALL.withMaxRecords(1_000));
+        walnut.createLogIfAbsent(TOTALS, LogSettings.KEEP_ALL.withCompactByKey(true));
 
         HttpServer http = HttpServer.create(new InetSocketAddress("127.0.0.1", port), 0);
         http.setExecutor(Executors.newFixedThreadPool(16));
         http.createContext("/", this::serve);
         http.start();
 
+        Worker.Builder billing = walnut.worker("billing", ORDERS).lease(LEASE).deadLetters("bad-orders", 3);
         List<Worker> workers = List.of(
-                walnut.worker("billing", ORDERS).lease(LEASE).start(OrderService::bill),
-                walnut.worker("billing", ORDERS).lease(LEASE).start(OrderService::bill),
-                walnut.worker("projector", List.of(INVOICES)).lease(LEASE).start(this::project));
+                billing.start(OrderService::bill),
+                billing.start(OrderService::bill),
+                walnut.worker("projector", INVOICES).lease(LEASE).start(this::project));
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             http.stop(0);
             workers.forEach(Worker::close);
@@ -79,10 +76,10 @@ public final class OrderService {
         System.out.println("Taking orders at http://127.0.0.1:" + http.getAddress().getPort());
     }
 
-    /** Writes an invoice for each order. The worker stores the invoices and its position together. */
+    /** Writes an invoice for each order. An order without a valid amount makes this throw, and goes to the log bad-orders. */
     private static List<LogAppend> bill(String log, List<StoredRecord> orders) {
         return orders.stream()
-                .map(order -> LogAppend.to(INVOICES, order.record()))
+                .map(order -> LogAppend.to(INVOICES, amount(order.key().orElseThrow(), cents(order))))
                 .toList();
     }
 
@@ -91,18 +88,18 @@ public final class OrderService {
         Totals before = totals();
         long cents = invoices.stream().mapToLong(OrderService::cents).sum();
         String after = (before.orders() + invoices.size()) + " " + (before.cents() + cents);
-        return List.of(LogAppend.to(TOTALS, Record.of(after.getBytes(UTF_8))));
+        return List.of(LogAppend.to(TOTALS, Record.of(ALL_ORDERS, after.getBytes(UTF_8))));
     }
 
     private Totals totals() {
-        long end = walnut.describe(TOTALS).endOffset();
-        if (end == 0) {
-            return new Totals(0, 0);
-        }
-        try (LogReader last = walnut.read(TOTALS, end - 1)) {
-            String[] numbers = new String(last.next().value(), UTF_8).split(" ");
-            return new Totals(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
-        }
+        return walnut.get(TOTALS, ALL_ORDERS)
+                .map(newest -> new String(newest.value(), UTF_8).split(" "))
+                .map(numbers -> new Totals(Long.parseLong(numbers[0]), Long.parseLong(numbers[1])))
+                .orElse(new Totals(0, 0));
+    }
+
+    private static Record amount(byte[] id, long cents) {
+        return Record.of(id, Long.toString(cents).getBytes(UTF_8));
     }
 
     private static long cents(StoredRecord order) {
@@ -137,57 +134,18 @@ public final class OrderService {
         if (!body.matches("\\d{1,9}")) {
             return new Answer(400, "the body is '" + body + "'; expected an amount in cents, such as 1250");
         }
-        String id = request.substring("PUT /orders/".length());
-        return orderLogs.get(Math.floorMod(id.hashCode(), orderLogs.size())).place(id, Long.parseLong(body));
+        return place(request.substring("PUT /orders/".length()), Long.parseLong(body));
     }
 
-    /** One log of orders, and those of the last hour by their ids. */
-    private final class OrderLog {
-        private final String log;
-        private final Map<String, StoredRecord> orders = new LinkedHashMap<>();
-        private long end;
-
-        OrderLog(String log) {
-            this.log = log;
-        }
-
-        /**
-         * Appends an order only if the log still ends where it had no order of this id. That also defeats other instances, and
-         * late requests of instances that have been killed.
-         */
-        synchronized Answer place(String id, long cents) {
-            Record order = Record.of(id.getBytes(UTF_8), Long.toString(cents).getBytes(UTF_8));
-            for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-                StoredRecord known = orders.get(id);
-                if (known != null) {
-                    return cents(known) == cents
-                            ? new Answer(200, "order " + id + " was placed before")
-                            : new Answer(409, "order " + id + " is for " + cents(known) + " cents; use another id");
-                }
-                try {
-                    var appended = walnut.append(log, AppendCondition.endsAt(end), order);
-                    remember(new StoredRecord(appended.firstOffset(), appended.timestamp(), order));
-                    return new Answer(201, "order " + id + " is placed");
-                } catch (WalnutException.OffsetMismatch e) {
-                    try (LogReader newer = walnut.read(log, ReadOptions.from(end).skipTrimmed())) {
-                        newer.forEach(this::remember);
-                    }
-                    end = Math.max(end, e.endOffset());
-                }
-            }
-            return new Answer(503, "other instances kept coming first; repeat the request");
-        }
-
-        private void remember(StoredRecord order) {
-            String id = new String(order.key().orElseThrow(), UTF_8);
-            orders.remove(id); // an expired id that is used again moves to the end
-            orders.put(id, order);
-            end = order.offset() + 1;
-            Instant expired = order.timestamp().minus(RETENTION);
-            var oldest = orders.values().iterator();
-            while (oldest.next().timestamp().isBefore(expired)) {
-                oldest.remove();
-            }
+    /** The log recognises a repeated id for a day, whichever instance sends it. */
+    private Answer place(String id, long cents) {
+        byte[] key = id.getBytes(UTF_8);
+        try {
+            return orders.partition(key).append(AppendCondition.idempotencyKey(id), amount(key, cents)).duplicate()
+                    ? new Answer(200, "order " + id + " was placed before")
+                    : new Answer(201, "order " + id + " is placed");
+        } catch (WalnutException.IdempotencyConflict e) {
+            return new Answer(409, "order " + id + " was placed with another amount; use another id");
         }
     }
 }
