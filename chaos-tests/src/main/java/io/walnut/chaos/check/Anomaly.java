@@ -42,7 +42,7 @@ public enum Anomaly {
     TWO_LEADERS,
     /** The term or the commit index of a running node decreased. */
     WENT_BACK,
-    /** An append was accepted or refused against its expected offset. */
+    /** An append was accepted or refused against the offset that it expected of its log or its key. */
     CONDITION_BROKEN,
     /** An answer contradicts the order of the writer epochs. */
     FENCE_BROKEN,
@@ -65,5 +65,11 @@ public enum Anomaly {
     /** The position of a consumer, or the committed offset of a group, returned to an earlier value. */
     OFFSET_WENT_BACK,
     /** A group has an offset that no member committed. */
-    PHANTOM_OFFSET
+    PHANTOM_OFFSET,
+    /** An idempotency key has two appends, or an answer contradicts its first append. */
+    IDEMPOTENCY_BROKEN,
+    /** A get, or the refusal of a condition, did not show the newest record of a key. */
+    GET_BROKEN,
+    /** The dead letters are not exactly the failing records that the cursor has passed. */
+    DEAD_LETTER_BROKEN
 }

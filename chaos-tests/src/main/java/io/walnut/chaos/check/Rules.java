@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -60,6 +61,9 @@ final class Rules {
             new CursorRule(this, log).check();
             new RetentionRule(this, log).check();
             new CompactionRule(this, log).check();
+            new IdempotencyRule(this, log).check();
+            new KeyRule(this, log).check();
+            new DeadLetterRule(this, log).check();
         }
         new AtomicRule(this, logs).check();
         new KafkaRules(this, partitions).check();
@@ -144,6 +148,22 @@ final class Rules {
 
     static List<Operation> where(List<Operation> log, Predicate<Operation> test) {
         return log.stream().filter(test).toList();
+    }
+
+    /** Groups the operations that have a fact by its value, and keeps their order. */
+    static Map<Long, List<Operation>> groupedBy(List<Operation> log, Fact fact) {
+        return log.stream()
+                .filter(operation -> operation.has(fact))
+                .collect(Collectors.groupingBy(operation -> operation.get(fact)));
+    }
+
+    /** Returns the appends that are known to have taken effect, in the order of their offsets. */
+    List<Append> stored(List<Operation> log) {
+        return log.stream()
+                .filter(operation -> offsetOf(operation) >= 0)
+                .map(Append.class::cast)
+                .sorted(Comparator.comparingLong(this::offsetOf))
+                .toList();
     }
 
     /** Returns the value with which a log was created, or {@link Operation#UNKNOWN}. */

@@ -28,7 +28,7 @@ public enum Fact {
     LEASE,
     /** For how long a lease is taken or extended. */
     DURATION_MS,
-    /** The key of the first record of a batch. The others have the following keys. */
+    /** The key of the first record of a batch. The others have the following keys. A read with this fact is a get. */
     KEY,
     /** Present if the records of a batch delete their keys. */
     DELETES,
@@ -51,7 +51,23 @@ public enum Fact {
     /** Identifies the Kafka consumer group of the caller. */
     CONSUMER_GROUP,
     /** The {@link #PARTITION} of the record that an appended record was made from. {@link #FROM} is its offset. */
-    SOURCE;
+    SOURCE,
+    /** The idempotency key of an append or a repeat. */
+    IDEMPOTENCY_KEY,
+    /** Present if the answer says that the batch had been appended before. */
+    REPEATED,
+    /** The {@linkplain Ids id} of the record that a command is about. Absent if its bytes are wrong. */
+    RECORD,
+    /** Where a repeat found its record, where a refusal found a key, or where a worker put a result or a dead letter. */
+    FOUND,
+    /** The offset at which an append expects the newest record of its key. */
+    KEY_AT,
+    /** Present if an append expects its key to be absent. */
+    KEY_ABSENT,
+    /** Which record of a batch, counted from 0, fails at each attempt of a worker. */
+    POISON,
+    /** How many dead letters there were. */
+    DEAD_LETTERS;
 
     @Override
     public String toString() {

@@ -185,8 +185,9 @@ public final class HistoryReader implements AutoCloseable {
         }
         for (String name = json.nextFieldName(); name != null; name = json.nextFieldName()) {
             json.nextToken();
-            inRange("'" + name + "'", json.getLongValue(), 0, MOST_RECORDS);
-            facts.put(oneOf(Fact.class, "fact", name), json.getLongValue());
+            Fact fact = oneOf(Fact.class, "fact", name);
+            inRange("'" + name + "'", json.getLongValue(), 0, fact == Fact.RECORD ? Long.MAX_VALUE : MOST_RECORDS);
+            facts.put(fact, json.getLongValue());
         }
     }
 

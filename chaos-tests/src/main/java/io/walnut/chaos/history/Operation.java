@@ -150,6 +150,14 @@ public sealed interface Operation {
         RELEASE,
         MOVE,
         COMPACT,
+        /** Sends the record of an earlier append again, with the same idempotency key. */
+        REPEAT,
+        /** Reads the cursor of some workers ({@link Fact#FROM}), counts their dead letters, and reads the cursor again ({@link Fact#TO}). */
+        PROGRESS,
+        /** Finds, after the run, a result that a worker made from the record at {@link Fact#FROM}. */
+        RESULT,
+        /** Finds, after the run, a dead letter for the record at {@link Fact#FROM}. */
+        DEAD_LETTER,
         /** Commits a Kafka transaction. */
         COMMIT,
         /** Aborts a Kafka transaction. */

@@ -38,6 +38,9 @@ final class ReportText {
             case LEASE_BROKEN -> "A lease was granted, honoured or refused wrongly";
             case NOT_EXACTLY_ONCE -> "The results of a worker do not match the moves of its cursor";
             case KEPT_TOO_LONG -> "Retention or compaction has left records that it must remove";
+            case IDEMPOTENCY_BROKEN -> "An answer contradicts the first append of an idempotency key";
+            case GET_BROKEN -> "An answer does not show the newest record of a key";
+            case DEAD_LETTER_BROKEN -> "The dead letters do not match the records that failed";
             case COMPACTED_WRONGLY -> "Compaction has removed a record that it must keep";
             case ABORTED_READ -> "A client read from a transaction that was not committed";
             case CONSUMER_SKIPPED -> "A consumer moved past a record without receiving it";

@@ -38,9 +38,13 @@ public final class Payload {
 
     /** Gives a record a key, or turns it into a delete. A delete has no value, so a header repeats the value and names the key. */
     static Record keyed(Record plain, long key, boolean delete) {
-        byte[] bytes = Long.toString(key).getBytes(UTF_8);
+        byte[] bytes = key(key);
         return (delete ? Record.delete(bytes) : Record.of(bytes, plain.value()))
                 .withHeaders(Header.of(headerName(Long.toString(key), delete), plain.value()));
+    }
+
+    static byte[] key(long key) {
+        return Long.toString(key).getBytes(UTF_8);
     }
 
     /** Returns the name of the first header of a record with a key. */

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * The steps of the service workloads. Clients act on what they last heard, which is often out of date, so that the cluster has
  * much to refuse. Used by one thread.
  */
-final class ServiceClient {
+final class ServiceClient implements AutoCloseable {
     private static final Duration LEASE_TIME = Duration.ofMillis(500);
     private static final int RECORD_BYTES = 200;
     private static final int READ = 10;
@@ -45,6 +45,8 @@ final class ServiceClient {
     private final Random random;
     private final Map<String, ServiceLog> logs = new HashMap<>();
     private final Map<String, LogClient> readers = new HashMap<>();
+    private final KeyClient keys;
+    private final DeadLetterClient jobs;
     private long epoch;
     private @Nullable CursorLease lease;
 
@@ -52,6 +54,8 @@ final class ServiceClient {
         this.context = context;
         this.walnut = context.walnut();
         this.random = context.random();
+        this.keys = new KeyClient(context);
+        this.jobs = new DeadLetterClient(context);
     }
 
     ServiceLog log(String name) {
@@ -196,5 +200,23 @@ final class ServiceClient {
         if (to > from) {
             input.appendAll(unconditional(outputs), CursorMove.of(input.name(), CURSOR, from, to));
         }
+    }
+
+    void ids(List<ServiceLog> own) {
+        keys.ids(own.getFirst());
+    }
+
+    void gets(List<ServiceLog> own) {
+        keys.gets(own.getFirst(), own.getLast());
+    }
+
+    void deadLetters(List<ServiceLog> own) {
+        jobs.step(own.getFirst());
+    }
+
+    @Override
+    public void close() {
+        jobs.close();
+        keys.close();
     }
 }

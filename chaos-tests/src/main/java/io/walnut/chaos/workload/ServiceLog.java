@@ -14,6 +14,7 @@ import static io.walnut.chaos.history.Fact.TO;
 
 import io.walnut.chaos.history.Call;
 import io.walnut.chaos.history.Fact;
+import io.walnut.chaos.history.Ids;
 import io.walnut.chaos.history.Operation;
 import io.walnut.chaos.history.Operation.Action;
 import io.walnut.chaos.history.Operation.Append;
@@ -30,6 +31,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Random;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +49,15 @@ final class ServiceLog {
             return this;
         }
 
-        private AppendCondition condition() {
+        AppendCondition condition() {
+            if (map.containsKey(Fact.IDEMPOTENCY_KEY)) {
+                return AppendCondition.idempotencyKey(Long.toString(map.get(Fact.IDEMPOTENCY_KEY)));
+            }
+            if (map.containsKey(Fact.KEY_AT) || map.containsKey(Fact.KEY_ABSENT)) {
+                byte[] key = Payload.key(Objects.requireNonNull(map.get(Fact.KEY)));
+                Long offset = map.get(Fact.KEY_AT);
+                return offset == null ? AppendCondition.keyAbsent(key) : AppendCondition.keyAt(key, offset);
+            }
             return new AppendCondition(map.getOrDefault(EXPECTED, -1L), map.getOrDefault(EPOCH, 0L));
         }
     }
@@ -65,6 +75,10 @@ final class ServiceLog {
 
     static Facts with(Fact fact, long value) {
         return new Facts().and(fact, value);
+    }
+
+    static Facts withRecord(long id) {
+        return id == Ids.ALTERED ? new Facts() : with(Fact.RECORD, id);
     }
 
     String name() {
@@ -110,13 +124,37 @@ final class ServiceLog {
                 facts -> facts.and(END, walnut.compact(name()).log().endOffset()));
     }
 
+    /** Gets a key through any client. Returns the offset of its record, or nothing if the key is absent or the call has failed. */
+    OptionalLong get(Walnut by, long key) {
+        RecordRuns found = new RecordRuns();
+        long invoked = caller.now();
+        RuntimeException error = attempt(() -> by.get(name(), Payload.key(key)).ifPresent(found::add));
+        OptionalLong offset =
+                found.list().stream().mapToLong(Operation.Run::offset).findFirst();
+        caller.add(new Operation.Read(
+                ended(invoked, with(Fact.KEY, key), error),
+                Operation.Mode.LINEARIZABLE,
+                "",
+                offset.orElse(0),
+                found.list(),
+                Operation.UNKNOWN,
+                Operation.UNKNOWN));
+        return offset;
+    }
+
     /** Appends a batch under the conditions among the facts. Returns whether it succeeded. */
     boolean append(BatchGenerator.Batch batch, Facts facts) {
+        return send(batch, facts).ok();
+    }
+
+    /** Appends a batch in the same way, and returns the call. */
+    Call send(BatchGenerator.Batch batch, Facts facts) {
         List<Appended> answer = new ArrayList<>();
         long invoked = caller.now();
         RuntimeException error = attempt(() -> answer.add(walnut.append(name(), facts.condition(), batch.array())));
-        appended(ended(invoked, facts, error), batch, error == null ? answer.getFirst() : null);
-        return error == null;
+        Call call = ended(invoked, facts, error);
+        appended(call, batch, error == null ? answer.getFirst() : null);
+        return call;
     }
 
     boolean append(Facts facts) {
@@ -183,6 +221,7 @@ final class ServiceLog {
             when facts.map.containsKey(EPOCH) ->
                 facts.and(CURRENT, e.currentEpoch()).and(END, e.endOffset());
             case WalnutException.Fenced e when facts.map.containsKey(LEASE) -> facts.and(CURRENT, e.currentEpoch());
+            case WalnutException.KeyMismatch e -> e.keyOffset().ifPresent(offset -> facts.and(Fact.FOUND, offset));
             case null, default -> {}
         }
         heard.putAll(facts.map);

@@ -13,6 +13,7 @@ import io.walnut.chaos.history.Operation.Action;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,6 +30,7 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
     private static final long KEPT_RECORDS = 20;
     private static final long KEPT_BYTES = 5_000;
     private static final Duration KEPT_TIME = Duration.ofSeconds(3);
+    private static final Duration LONGER_THAN_A_RUN = Duration.ofDays(20);
     private static final Duration MODEST = Duration.ofMillis(250);
     /** Several rounds of the leader's retention. */
     private static final int SETTLE_SECONDS = 30;
@@ -78,10 +80,26 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
                         ServiceClient::takeProcessAppend,
                         "output-a",
                         "output-b",
-                        "input")));
+                        "input"),
+                of(
+                        "ids",
+                        "appends that compete for idempotency keys, and repeats by other clients",
+                        ServiceClient::ids,
+                        "by-id"),
+                of(
+                        "gets",
+                        "gets by key at all nodes, and appends on condition that the key is unchanged",
+                        ServiceClient::gets,
+                        "values",
+                        "values-and-deletes"),
+                of(
+                        "dead-letters",
+                        "workers that move the records that keep failing to a dead-letter log",
+                        ServiceClient::deadLetters,
+                        DeadLetterClient.INPUT)));
         all.add(new ServiceWorkload(
                 "service",
-                "all from conditions to take-process-append at once, at a modest rate",
+                "all from conditions to dead-letters at once, at a modest rate",
                 all.stream().flatMap(each -> each.features.stream()).toList(),
                 MODEST));
         return all;
@@ -105,6 +123,9 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
             walnut.createLogIfAbsent(log, settings.sent);
             caller.add(Operation.command(caller.ok(invoked).with(settings.recorded), Action.CREATE));
         }
+        if (logs().contains(DeadLetterClient.INPUT)) {
+            DeadLetterClient.createOutputs(walnut);
+        }
         return logs();
     }
 
@@ -116,7 +137,12 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
             case "by-count" -> new Settings(none.withMaxRecords(KEPT_RECORDS), Map.of(MAX_RECORDS, KEPT_RECORDS));
             case "by-size" -> new Settings(none.withMaxBytes(KEPT_BYTES), Map.of(MAX_BYTES, KEPT_BYTES));
             case "by-age" -> new Settings(none.withMaxAge(KEPT_TIME), Map.of(MAX_AGE_MS, KEPT_TIME.toMillis()));
-            case "by-key" ->
+            case "by-id" -> new Settings(none.withIdempotencyWindow(LONGER_THAN_A_RUN), Map.of());
+            case "values-and-deletes" ->
+                new Settings(
+                        none.withCompactByKey(true).withMinCompactionLag(LONGER_THAN_A_RUN),
+                        Map.of(KEEP_DELETES_MS, LONGER_THAN_A_RUN.toMillis()));
+            case "by-key", "values" ->
                 new Settings(
                         none.withCompactByKey(true).withKeepDeletes(KEPT_TIME),
                         Map.of(KEEP_DELETES_MS, KEPT_TIME.toMillis()));
@@ -127,21 +153,35 @@ record ServiceWorkload(String name, String text, List<Feature> features, Duratio
     @Override
     public Workload.Client client(Context context) {
         ServiceClient client = new ServiceClient(context);
-        return () -> {
-            Feature feature = features.get(context.random().nextInt(features.size()));
-            feature.step.accept(client, feature.logs.stream().map(client::log).toList());
-            Thread.sleep(pause);
+        return new Workload.Client() {
+            @Override
+            public void step() throws InterruptedException {
+                Feature feature = features.get(context.random().nextInt(features.size()));
+                feature.step.accept(
+                        client, feature.logs.stream().map(client::log).toList());
+                Thread.sleep(pause);
+            }
+
+            @Override
+            public void close() {
+                client.close();
+            }
         };
     }
 
     @Override
-    public void finish(Walnut walnut, List<Cluster.Node> nodes, Recorder recorder) throws InterruptedException {
+    public void finish(Walnut walnut, List<Cluster.Node> nodes, Recorder recorder)
+            throws IOException, InterruptedException {
         for (String each : logs()) {
             ServiceLog log = new ServiceLog(walnut, recorder, each, new Random(0));
             for (int second = 0; second < SETTLE_SECONDS && isDue(walnut.details(each)); second++) {
                 Thread.sleep(Duration.ofSeconds(1));
             }
-            if (settings(each).sent.compactByKey()) {
+            if (each.equals(DeadLetterClient.INPUT)) {
+                DeadLetterClient.finish(walnut, log);
+            }
+            LogSettings sent = settings(each).sent;
+            if (sent.compactByKey() && sent.minCompactionLagMs() == 0) {
                 log.compact();
             }
             walnut.alter(each, LogSettings.KEEP_ALL);

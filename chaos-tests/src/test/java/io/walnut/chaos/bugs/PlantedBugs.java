@@ -5,12 +5,15 @@ import static io.walnut.chaos.check.Anomaly.ALTERED;
 import static io.walnut.chaos.check.Anomaly.COMPACTED_WRONGLY;
 import static io.walnut.chaos.check.Anomaly.CONDITION_BROKEN;
 import static io.walnut.chaos.check.Anomaly.CONSUMER_SKIPPED;
+import static io.walnut.chaos.check.Anomaly.DEAD_LETTER_BROKEN;
 import static io.walnut.chaos.check.Anomaly.DIVERGENT;
 import static io.walnut.chaos.check.Anomaly.DUPLICATE;
 import static io.walnut.chaos.check.Anomaly.FAILED_APPEND_IS_THERE;
 import static io.walnut.chaos.check.Anomaly.FENCE_BROKEN;
 import static io.walnut.chaos.check.Anomaly.FUTURE;
+import static io.walnut.chaos.check.Anomaly.GET_BROKEN;
 import static io.walnut.chaos.check.Anomaly.HOLE;
+import static io.walnut.chaos.check.Anomaly.IDEMPOTENCY_BROKEN;
 import static io.walnut.chaos.check.Anomaly.LEASE_BROKEN;
 import static io.walnut.chaos.check.Anomaly.LOST;
 import static io.walnut.chaos.check.Anomaly.NOT_ATOMIC;
@@ -83,7 +86,11 @@ final class PlantedBugs {
                 bug("lost-lease-honoured", QUIET.doing("cursors"), LEASE_BROKEN),
                 bug("retention-off-by-one", QUIET.doing("retention"), TRIMMED_TOO_EARLY),
                 bug("newest-record-compacted", QUIET.doing("compaction"), COMPACTED_WRONGLY),
-                bug("results-without-their-move", QUIET.doing("take-process-append"), NOT_EXACTLY_ONCE));
+                bug("results-without-their-move", QUIET.doing("take-process-append"), NOT_EXACTLY_ONCE),
+                bug("idempotency-key-forgotten", QUIET.on("in-process").doing("ids"), IDEMPOTENCY_BROKEN),
+                bug("get-misses-a-key", QUIET.on("in-process").doing("gets"), GET_BROKEN),
+                bug("key-condition-ignored", QUIET.on("in-process").doing("gets"), CONDITION_BROKEN),
+                bug("dead-letter-after-its-move", QUIET.on("in-process").doing("dead-letters"), DEAD_LETTER_BROKEN));
     }
 
     /** One for each kind of violation that the Kafka workload looks for. */

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -99,6 +100,11 @@ class RulesTest {
                                     0,
                                     sees.length());
                         }
+                        case "get" -> {
+                            long offset = number(words, "sees", -1);
+                            List<Run> found = offset < 0 ? List.of() : List.of(Objects.requireNonNull(log.get(offset)));
+                            yield new Read(call, Mode.LINEARIZABLE, "", Math.max(0, offset), found, -1, -1);
+                        }
                         default -> Operation.command(call, Action.valueOf(action.toUpperCase(Locale.ROOT)));
                     });
         }
@@ -131,6 +137,7 @@ class RulesTest {
                 .filter(fact ->
                         words.containsKey(fact.toString()) && !fact.toString().equals(words.get(fact.toString())))
                 .forEach(fact -> facts.put(fact, number(words, fact.toString(), 0)));
+        facts.computeIfPresent(Fact.RECORD, (_, append) -> Ids.of(append.intValue(), 0));
         long invoked = number(words, "t", 10L * number);
         Outcome outcome =
                 words.containsKey("unknown") ? Outcome.INFO : words.containsKey("error") ? Outcome.FAIL : Outcome.OK;

@@ -34,7 +34,7 @@ class ServiceRunTest {
         try (Cluster cluster = ClusterBackends.named("in-process").create(directory.resolve("cluster"), 3, 1)) {
             ChaosRun.Result result = new ChaosRun(cluster, settings, directory).run();
             assertThat(result.good()).as("%s", result).isTrue();
-            assertThat(result.verdict().logs()).isEqualTo(13);
+            assertThat(result.verdict().logs()).isEqualTo(17);
             Exports.write(result.history(), directory, Exports.all(), null);
         }
         assertThat(directory.resolve("history.edn")).content().contains(":f :compact", ":max_records 20");
