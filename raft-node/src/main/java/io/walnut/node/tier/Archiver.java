@@ -18,12 +18,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Moves the batches that are due from the WAL into packs. Each extent costs heap for as long as it lives, so the archiver waits for
  * large ones while it can, and joins small ones. For one thread.
  */
 final class Archiver {
+    private static final Logger LOG = LoggerFactory.getLogger(Archiver.class);
+
     /** A log is archived by itself once this part of a pack is due. */
     private static final int LARGE_DIVISOR = 8;
 
@@ -174,11 +178,21 @@ final class Archiver {
         return list.subList(from, list.size());
     }
 
-    private List<ExtentWriter> encode(TierMember.Round round, List<Share> shares) throws IOException {
+    /** Joining is optional, so an old extent that the store refuses must not keep new records on the disks. */
+    private Map<Extent, List<ArchiveBlock>> readJoined(ArchiveIndex index, List<Share> shares) {
+        try {
+            return store.read(
+                    index,
+                    shares.stream().flatMap(share -> share.joined.stream()).toList());
+        } catch (IOException e) {
+            LOG.debug("archive: cannot join small extents", e);
+            return new HashMap<>();
+        }
+    }
+
+    private List<ExtentWriter> encode(TierMember.Round round, List<Share> shares) {
         LogIndex index = member.index();
-        Map<Extent, List<ArchiveBlock>> old = store.read(
-                index.archive(),
-                shares.stream().flatMap(share -> share.joined.stream()).toList());
+        Map<Extent, List<ArchiveBlock>> old = readJoined(index.archive(), shares);
         var copier = new BatchCopier(member);
         for (Share share : shares) {
             LogIndex.Span log = index.span(share.logId, 0, 0).orElse(null);

@@ -1,6 +1,8 @@
 package io.walnut.node.tier;
 
+import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.wal.logs.Command;
@@ -9,11 +11,12 @@ import io.walnut.wal.logs.Result;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /** Connects tiered storage to this node's member of the Raft group. */
-record GroupTierMember(RaftGroupNode group, GroupLeader leader, long segmentBytes) implements TierMember {
+record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig config) implements TierMember {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** Appends are refused when less than one segment is free. */
@@ -50,8 +53,19 @@ record GroupTierMember(RaftGroupNode group, GroupLeader leader, long segmentByte
     }
 
     @Override
+    public List<String> votersInDirectory() {
+        return usesDirectory()
+                ? group.members().stream().filter(Member::votes).map(Member::id).toList()
+                : List.of();
+    }
+
+    boolean usesDirectory() {
+        return config.tierStore().filter(store -> !store.isS3()).isPresent();
+    }
+
+    @Override
     public boolean isShortOfSpace() {
-        return group.health().freeDiskBytes() < LOW_SEGMENTS * segmentBytes
+        return group.health().freeDiskBytes() < LOW_SEGMENTS * config.segmentBytes()
                 || group.followers().values().stream().anyMatch(FollowerFields::storageFull);
     }
 }

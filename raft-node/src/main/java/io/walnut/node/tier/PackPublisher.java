@@ -4,6 +4,7 @@ import io.walnut.node.pack.ExtentWriter;
 import io.walnut.node.pack.PackWriter;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -38,7 +39,7 @@ final class PackPublisher {
         return new PackId(round.term(), ++lastNumber);
     }
 
-    /** After a failure, the object stays in the store, because the command may still be committed. {@link PackSweeper} decides. */
+    /** After a failed commit, the object stays in the store, because the command may still be committed. {@link PackSweeper} decides. */
     void publish(TierMember.Round round, List<ExtentWriter> extents) throws IOException {
         if (!extents.isEmpty()) {
             if (lastCommitFailed) {
@@ -46,15 +47,30 @@ final class PackPublisher {
                 member.commit(new Command.SweepPacks(round.nowMs(), Long.MAX_VALUE, nextId(round)));
                 lastCommitFailed = false;
             }
+            store.requireSharedBy(round.history(), member.votersInDirectory());
             PackWriter.Encoded encoded = PackWriter.encode(nextId(round), round.history(), extents);
             store.put(encoded.command().pack(), encoded.bytes());
-            store.verify(encoded.command().pack());
+            verifyOrDelete(encoded.command().pack());
             try {
                 member.commit(encoded.command());
             } catch (CompletionException e) {
                 lastCommitFailed = true;
                 throw e;
             }
+        }
+    }
+
+    /** No command names the pack yet. Without the deletion, a store that cannot be read would collect one for each attempt. */
+    private void verifyOrDelete(Pack pack) throws IOException {
+        try {
+            store.verify(pack);
+        } catch (IOException e) {
+            try {
+                store.delete(pack.history(), pack.id().fileName());
+            } catch (IOException again) {
+                e.addSuppressed(again);
+            }
+            throw e;
         }
     }
 }

@@ -10,6 +10,7 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -17,6 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -40,6 +42,9 @@ final class PackRewriter {
     private final SequencedSet<PackId> due = new LinkedHashSet<>();
     private long searchedMs;
 
+    /** The packs of a group that has failed. Each is tried alone, so that one which the store refuses does not hold up the others. */
+    private final Queue<PackId> suspects = new ArrayDeque<>();
+
     PackRewriter(
             TierMember member, PackStore store, PackPublisher publisher, TierProblems problems, TierConfig config) {
         this.member = member;
@@ -52,6 +57,10 @@ final class PackRewriter {
     /** Writes at most one pack. Returns whether there is more to do. */
     boolean step(TierMember.Round round) throws IOException {
         ArchiveIndex index = member.index().archive();
+        if (!suspects.isEmpty()) {
+            rewrite(index, round, takeExtents(index, Set.of(suspects.remove())));
+            return true;
+        }
         if (due.isEmpty() && round.isAfter(searchedMs, config.interval().multipliedBy(SEARCH_INTERVALS))) {
             searchedMs = round.nowMs();
             search(index, round);
@@ -65,7 +74,7 @@ final class PackRewriter {
         try {
             rewrite(index, round, packs.isEmpty() ? List.of() : takeExtents(index, packs));
         } catch (IOException e) {
-            due.addAll(packs);
+            suspects.addAll(packs);
             throw e;
         }
         return !due.isEmpty();

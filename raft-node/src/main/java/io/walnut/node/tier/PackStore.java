@@ -32,6 +32,8 @@ import java.util.zip.CRC32C;
 final class PackStore implements AutoCloseable {
     private static final int VERIFY_BYTES = 4 << 20;
     private static final int PARALLEL_READS = 8;
+    private static final String MEMBERS = "members/";
+    private static final String MEMBER_PREFIX = "node-";
 
     final LongAdder uploadedBytes = new LongAdder();
 
@@ -51,6 +53,34 @@ final class PackStore implements AutoCloseable {
             store.requireExists(); // or a volume that is not mounted would leave the only copy on this machine
             store.put(pack.name(), content);
             uploadedBytes.add(pack.bytes());
+        }
+    }
+
+    /** Leaves an empty object by which the others see that this member uses the same store. */
+    void announce(String history, String nodeId) throws IOException {
+        try (Closeable _ = request()) {
+            if (!store.list(MEMBERS + history).contains(MEMBER_PREFIX + nodeId)) {
+                store.requireExists();
+                store.put(MEMBERS + history + "/" + MEMBER_PREFIX + nodeId, new byte[0]);
+            }
+        }
+    }
+
+    /** Throws unless most of these voters have announced themselves. A directory that only the leader has would hold the only copy. */
+    void requireSharedBy(String history, List<String> voters) throws IOException {
+        if (voters.size() < 2) {
+            return;
+        }
+        try (Closeable _ = request()) {
+            store.requireExists();
+            List<String> found = store.list(MEMBERS + history);
+            List<String> absent = voters.stream()
+                    .filter(id -> !found.contains(MEMBER_PREFIX + id))
+                    .toList();
+            if (2 * absent.size() >= voters.size()) {
+                throw new IOException(store + " has no file from " + String.join(", ", absent)
+                        + "; expected a directory that all members share. Check tier.location and its mount on each");
+            }
         }
     }
 

@@ -30,6 +30,10 @@ final class PackSweeper {
     private final PackPublisher publisher;
     private final TierConfig config;
     private final SequencedSet<String> deletable = new LinkedHashSet<>();
+
+    /** When each stray object was first listed. */
+    private final Map<String, Long> straySinceMs = new HashMap<>();
+
     private long sweptMs;
     private long listedMs;
     private long listedTerm = -1;
@@ -85,7 +89,15 @@ final class PackSweeper {
         if (!unknown.values().stream().allMatch(index()::mayDelete)) {
             sweep(round); // bars their names
         }
-        unknown.forEach(this::queueIfAllowed);
+        // A standby that takes over may have applied a command that this cluster never committed, and needs time to
+        // copy its pack.
+        straySinceMs.keySet().retainAll(unknown.keySet());
+        unknown.forEach((name, id) -> {
+            if (round.nowMs() - straySinceMs.merge(name, round.nowMs(), Math::min)
+                    >= config.deleteDelay().toMillis()) {
+                queueIfAllowed(name, id);
+            }
+        });
     }
 
     private void queueIfAllowed(String fileName, PackId id) {

@@ -5,6 +5,7 @@ import io.walnut.wal.logs.LogIndex;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 
 /** What tiered storage needs from its member of the Raft group. */
 interface TierMember {
@@ -19,6 +20,9 @@ interface TierMember {
 
     /** Returns whether a disk of the cluster is nearly full. */
     boolean isShortOfSpace();
+
+    /** Returns the voters if the store is a directory, which they might not share, and otherwise none. */
+    List<String> votersInDirectory();
 
     /**
      * What a leader knows at the start of a round of work.

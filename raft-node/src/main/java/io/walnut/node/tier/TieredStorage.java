@@ -19,8 +19,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * The tiered storage of a node. One thread does the leader's work and one scrubs. A third raises the alarms, and never waits for the
- * store. A node without a store has only the third.
+ * The tiered storage of a node. Each periodic task has its own thread, because the store may block it. The task that raises the
+ * alarms never waits for the store, and is the only one on a node without a store.
  */
 public final class TieredStorage implements AutoCloseable {
     /** A background request counts as hanging after this many read timeouts, because it may carry a whole pack. */
@@ -60,7 +60,7 @@ public final class TieredStorage implements AutoCloseable {
 
     /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
     public AutoCloseable start(RaftGroupNode group, GroupLeader leader, NodeMetrics metrics) {
-        var member = new GroupTierMember(group, leader, config.segmentBytes());
+        var member = new GroupTierMember(group, leader, config);
         Supplier<ArchiveIndex> index = () -> member.index().archive();
         Duration interval = config.tier().interval();
         Optional<TierLeader> work = store.map(packs -> new TierLeader(
@@ -69,6 +69,10 @@ public final class TieredStorage implements AutoCloseable {
                 .scheduleInOwnThread(threads, interval, () -> pause));
         store.ifPresent(packs -> {
             var scrubber = new PackScrubber(index, packs, problems, config.tier());
+            if (member.usesDirectory()) {
+                new PeriodicTask("announce this member", () -> announce(group, packs))
+                        .scheduleInOwnThread(threads, Duration.ZERO, () -> interval);
+            }
             long startNanos = System.nanoTime();
             new PeriodicTask(
                             "scrub the archive",
@@ -119,10 +123,24 @@ public final class TieredStorage implements AutoCloseable {
         }
     }
 
+    private void announce(RaftGroupNode group, PackStore packs) {
+        String history = group.membership().history();
+        if (!history.isEmpty() && group.members().size() > 1) {
+            attempt("write to the directory", () -> packs.announce(history, config.nodeId()));
+        }
+    }
+
+    private interface StoreWork {
+        void run() throws IOException;
+    }
+
     private void scrub(PackScrubber scrubber, long nowMs, boolean leads) {
-        String action = "check packs";
+        attempt("check packs", () -> scrubber.step(nowMs, leads));
+    }
+
+    private void attempt(String action, StoreWork work) {
         try {
-            scrubber.step(nowMs, leads);
+            work.run();
             problems.ended(action);
         } catch (IOException e) {
             if (!threads.isShutdown()) {

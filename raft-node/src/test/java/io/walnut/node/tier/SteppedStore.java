@@ -18,6 +18,7 @@ import java.util.function.UnaryOperator;
 final class SteppedStore implements ObjectStore {
     final Map<String, byte[]> objects;
     final AtomicLong fetchedBytes = new AtomicLong();
+    volatile String refused = "";
     volatile Hook hook = _ -> {};
     volatile UnaryOperator<byte[]> transfer = UnaryOperator.identity();
 
@@ -48,6 +49,9 @@ final class SteppedStore implements ObjectStore {
     @Override
     public byte[] get(String name, long offset, int length) throws IOException {
         hook.at("before get");
+        if (name.equals(refused)) {
+            throw new IOException("access denied");
+        }
         byte[] object = objects.get(name);
         if (object == null) {
             throw new MissingObjectException(this, name);

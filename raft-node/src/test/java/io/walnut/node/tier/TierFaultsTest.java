@@ -25,7 +25,7 @@ class TierFaultsTest {
         CRASH,
         /** The leader hangs while another one works for longer than all delays, and then continues. */
         DEPOSED,
-        /** The same, but the other leader only has time to delete strays, so what the first one is doing still fits the logs. */
+        /** The same, but the other leader can only delete strays, so what the first one is doing still fits the logs. */
         BRIEFLY_DEPOSED,
         TRIM
     }
@@ -110,10 +110,10 @@ class TierFaultsTest {
                     TierSimulation.Leader next = sim.elect();
                     next.store.hook = its -> {
                         if (its.equals("before put")) {
-                            throw new IOException("no time");
+                            throw new IOException("injected");
                         }
                     };
-                    next.run();
+                    next.runFor(TierSimulation.DELETE_DELAY);
                 }
                 case TRIM ->
                     sim.apply(new Command.Trim(

@@ -18,6 +18,7 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -181,6 +182,8 @@ class TierLeaderTest {
         Stream.concat(kept.stream(), Stream.of("packs/first/" + stray, "packs/first/" + stray + ".12.tmp"))
                 .forEach(name -> sim.objects.put(name, new byte[1]));
         leader.run();
+        assertThat(sim.objects).hasSize(5);
+        leader.runFor(TierSimulation.DELETE_DELAY);
         assertThat(sim.objects.keySet()).containsExactlyInAnyOrderElementsOf(kept);
     }
 
@@ -235,6 +238,33 @@ class TierLeaderTest {
         };
         leader.settle();
         assertThat(sim.objects).hasSize(1);
+    }
+
+    @Test
+    void packThatTheStoreRefusesStopsNeitherArchivingNorRewriting() {
+        sim.append(2, a, b);
+        leader.archiveAll();
+        Pack refused = archive.neededPacks().getFirst();
+        leader.store.refused = refused.name();
+        sim.append(2, a, b);
+        leader.archiveAll();
+        assertThat(sim.wal).isEmpty();
+        sim.apply(new Command.Delete("b", 0));
+        leader.settle();
+        assertThat(archive.packsWithDeadBytes()).extracting(PackUsage::pack).containsExactly(refused);
+    }
+
+    @Test
+    void nothingIsArchivedUntilMostVotersShareTheDirectory() throws IOException {
+        sim.voters = List.of("n1", "n2", "n3");
+        leader.packs.announce(sim.history, "n1");
+        sim.append(2, a);
+        leader.archiveAll();
+        assertThat(archive.packCount()).isZero();
+        assertThat(leader.problems.isUnavailable()).isTrue();
+        leader.packs.announce(sim.history, "n3");
+        leader.archiveAll();
+        assertThat(sim.wal).isEmpty();
     }
 
     @Test

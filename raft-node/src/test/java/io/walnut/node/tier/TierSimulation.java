@@ -46,6 +46,7 @@ final class TierSimulation implements AutoCloseable {
     final LogIndex model = new LogIndex();
     long nowMs = 1_000_000;
     boolean shortOfSpace;
+    List<String> voters = List.of();
     String history = "first";
 
     private final TierConfig config;
@@ -246,6 +247,11 @@ final class TierSimulation implements AutoCloseable {
             } catch (IOException e) {
                 throw new CompletionException(e);
             }
+        }
+
+        @Override
+        public List<String> votersInDirectory() {
+            return voters;
         }
 
         @Override
