@@ -13,6 +13,7 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -100,12 +101,20 @@ final class BackupState implements AutoCloseable {
 
     private void apply(Backup later, Optional<ByteBuffer> command) throws IOException {
         long lsn = index() + 1;
-        command.ifPresent(bytes -> state.apply(lsn, bytes));
+        if (command.isPresent() && !addsMissingPack(command.get(), later)) {
+            ByteBuffer _ = state.apply(lsn, command.get());
+        }
         backups.values().removeIf(backup -> backup.id().equals(later.id()));
         backups.put(lsn, later);
         if (lsn % MAINTAIN_EVERY == 0) {
             while (state.maintain(Long.MAX_VALUE)) {}
         }
+    }
+
+    /** Without such a command, the records stay where they were before, and the backups have them there. */
+    private static boolean addsMissingPack(ByteBuffer command, Backup later) throws IOException {
+        return BackupEntries.decode(command.duplicate()) instanceof Command.Archive(Pack pack, var _)
+                && later.packs().stream().noneMatch(stored -> stored.matches(pack));
     }
 
     /** Aborts the open transactions, as a restore of the whole cluster does. Reads may begin afterwards. */

@@ -1,7 +1,9 @@
 package io.walnut.cli.backup;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.batch.RecordPage;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.snapshot.SnapshotFile;
@@ -11,6 +13,12 @@ import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.ByteBuffer;
@@ -20,10 +28,13 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -33,23 +44,102 @@ class RestoreTest {
     @ParameterizedTest
     @CsvSource({"trimmed, 0", "cleaned, 1", "lost, 1"})
     void aPointAfterAMissingEntryIsRefused(String how, int missing, @TempDir Path directory) throws Exception {
-        RaftOptions options = RaftOptions.of(
+        RaftOptions options = options(directory);
+        Archive archive = backUp(
+                IntStream.range(0, 4)
+                        .<Command>mapToObj(n -> new Command.Create(1, "log" + n))
+                        .toList(),
+                how,
+                missing,
+                directory);
+        BackupId id = archive.ids().getFirst();
+
+        try (Restore restore = new Restore(archive, archive.ids(), 2, null)) {
+            assertThatThrownBy(() -> restore.into(
+                            options,
+                            directory,
+                            new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter()))))
+                    .hasMessageContainingAll("needs entry " + missing, "--backup " + id);
+        }
+    }
+
+    @Test
+    void aSingleLogLosesItsOpenTransactionButNotTheRecordsAfterIt(@TempDir Path directory) throws Exception {
+        ByteBuffer batch = ByteBuffer.wrap(new byte[] {0x0a, 0}); // one empty record
+        Archive archive = backUp(
+                List.of(
+                        new Command.Upgrade(3),
+                        new Command.Create(1, "a"),
+                        new Command.InitTransactions(1, "t", 1000, 7, null),
+                        new Command.JoinTransaction(1, "t", new ProducerEpoch(7, 0), List.of(1L)),
+                        new Command.Append(
+                                1,
+                                List.of(
+                                        new Command.AppendItem(1, 7, 0, 0, 1, 0, batch).inTransaction(),
+                                        new Command.AppendItem(1, 0, 0, 0, 1, 0, batch))),
+                        new Command.Delete("a", 1)),
+                "complete",
+                -1,
+                directory);
+
+        try (Restore restore = new Restore(archive, archive.ids(), 4, null);
+                BackupState state = restore.stateWith("a", false, directory, new PrintWriter(new StringWriter()))) {
+            RecordPage page = state.read(state.logs().describe("a").orElseThrow(), 0);
+            assertThat(page.runs()).extracting(RecordPage.Run::baseOffset).containsExactly(1L);
+            assertThat(page.nextOffset()).isEqualTo(3);
+        }
+    }
+
+    @Test
+    void aSingleLogIsReadFromItsEntriesIfNoBackupHasItsPack(@TempDir Path directory) throws Exception {
+        Pack pack = new Pack(new PackId(1, 1), "history", 100, 0);
+        Archive archive = backUp(
+                List.of(
+                        new Command.Upgrade(3),
+                        new Command.Configure(
+                                1, "a", Command.ANY_LOG, true, Map.of(LogPolicy.Setting.KEEP_LOCAL_MS, 1L)),
+                        new Command.Append(
+                                1, List.of(new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.wrap(new byte[] {0x0a, 0
+                                })))),
+                        new Command.Archive(
+                                pack,
+                                List.of(new Extent(
+                                        1, pack.id(), 0, 100, 10, 0, new BatchSummary(0, 1, 2, 1, 1, 1, 1)))),
+                        new Command.Delete("a", 1)),
+                "complete",
+                -1,
+                directory);
+
+        try (Restore restore = new Restore(archive, archive.ids(), 3, null);
+                BackupState state = restore.stateWith("a", false, directory, new PrintWriter(new StringWriter()))) {
+            assertThat(state.read(state.logs().describe("a").orElseThrow(), 0).runs())
+                    .hasSize(1);
+        }
+    }
+
+    private static RaftOptions options(Path directory) {
+        return RaftOptions.of(
                         "n1",
                         GroupKind.newPromotedId(),
                         List.of(new Peer("n1", "127.0.0.1", 1)),
                         directory.resolve("raft"))
                 .withMaxEntryBytes(4096)
                 .withSegmentBytes(0);
+    }
+
+    /** Makes a backup that has the entries, but no usable image. */
+    private static Archive backUp(List<Command> commands, String how, int missing, Path directory) throws Exception {
         Archive archive = new Archive(new DirectoryObjectStore(directory), InstantSource.system());
         List<Backup.Stored> files = new ArrayList<>(
                 List.of(new Backup.Stored(new SnapshotFile("image", 0, "0".repeat(64)), 0, 0, List.of())));
-        try (Wal wal = Wal.open(directory.resolve("wal"), options.wal())) {
-            for (int index = 0; index < 4; index++) {
+        try (Wal wal = Wal.open(directory.resolve("wal"), options(directory).wal())) {
+            for (int index = 0; index < commands.size(); index++) {
                 LogEntryProto entry = LogEntryProto.newBuilder()
                         .setTerm(1)
                         .setIndex(index)
                         .setStateMachineLogEntry(StateMachineLogEntryProto.newBuilder()
-                                .setLogData(ByteString.copyFrom(new Command.Create(1, "log" + index).encode())))
+                                .setLogData(
+                                        ByteString.copyFrom(commands.get(index).encode())))
                         .build();
                 wal.append(
                         how.equals("lost") && index == missing
@@ -60,7 +150,7 @@ class RestoreTest {
             if (how.equals("trimmed")) {
                 wal.trimBefore(missing + 1);
             } else if (how.equals("cleaned")) {
-                wal.compact(4, record -> record.lsn() != missing, _ -> true);
+                wal.compact(commands.size(), record -> record.lsn() != missing, _ -> true);
             }
             for (var segment : wal.checkpoint(Files.createDirectory(directory.resolve("links")))
                     .segments()) {
@@ -73,18 +163,12 @@ class RestoreTest {
                         List.of(Archive.hash(bytes))));
             }
         }
-        BackupId id = new BackupId(Instant.EPOCH, 3);
+        BackupId id = new BackupId(Instant.EPOCH, commands.size() - 1);
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,
                         new Backup(id.toString(), "test", "", "n1", 0, files, List.of()).encode());
 
-        try (Restore restore = new Restore(archive, archive.ids(), 2, null)) {
-            assertThatThrownBy(() -> restore.into(
-                            options,
-                            directory,
-                            new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter()))))
-                    .hasMessageContainingAll("needs entry " + missing, "--backup " + id);
-        }
+        return archive;
     }
 }
