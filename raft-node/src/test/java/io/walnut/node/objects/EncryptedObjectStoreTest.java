@@ -133,6 +133,16 @@ class EncryptedObjectStoreTest {
         assertThat(EncryptionKeys.read(keyFile).ids()).isEqualTo(ids).hasSize(2);
     }
 
+    /** These files must never be generated again. */
+    @Test
+    void anObjectOfFormat1StaysReadable() throws IOException {
+        Path golden = Path.of("src/test/resources/encrypted-object-v1");
+        assertThat(ObjectStores.encrypted(
+                                new DirectoryObjectStore(golden), EncryptionKeys.read(golden.resolve("test-keys.json")))
+                        .get("object"))
+                .contains(TEXT);
+    }
+
     @Test
     void plaintextIsReadOnlyIfAllowed() throws IOException {
         open(null, false).put("a", TEXT);

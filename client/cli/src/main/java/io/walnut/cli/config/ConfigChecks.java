@@ -4,6 +4,9 @@ import io.walnut.cli.output.Finding;
 import io.walnut.cli.output.FindingList;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.config.ObjectStoreConfig;
+import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.objects.ObjectStores;
 import io.walnut.node.raft.GroupDirectories;
 import io.walnut.node.security.AccessFile;
 import io.walnut.node.security.Certificates;
@@ -20,12 +23,30 @@ final class ConfigChecks {
     private ConfigChecks() {}
 
     static FindingList of(NodeConfig config, Instant now) {
-        return new FindingList(List.of(
+        List<Finding> findings = new ArrayList<>(List.of(
                 Finding.ok("values", "node " + config.nodeId() + " of cluster " + config.clusterId()),
                 members(config),
                 dataDirectory(config.dataDir().toAbsolutePath().normalize(), config.groupId()),
                 tls(config, now),
                 access(config)));
+        config.tierStore().ifPresent(store -> findings.add(objectStore(store)));
+        return new FindingList(findings);
+    }
+
+    /** Reads the credentials and the keys, but sends no request. */
+    private static Finding objectStore(ObjectStoreConfig config) {
+        Finding found = Finding.ok(
+                "object store", config.location() + (config.keyFile().isPresent() ? ", encrypted" : ", not encrypted"));
+        try (ObjectStore store = ObjectStores.open(config)) {
+            try {
+                store.requireExists();
+                return found;
+            } catch (IOException e) {
+                return found.warn(String.valueOf(e.getMessage()));
+            }
+        } catch (IOException e) {
+            return found.fail(String.valueOf(e.getMessage()));
+        }
     }
 
     private static Finding members(NodeConfig config) {

@@ -94,6 +94,16 @@ class ConfigCommandTest {
     }
 
     @Test
+    void theObjectStoreAndItsKeysAreChecked() throws IOException {
+        String location = "--set=tier.location=" + directory;
+        assertThat(validate(location).verdicts()).contains("object store ok");
+        assertThat(validate(location + "/unmounted").verdicts()).contains("object store warn");
+        CommandRun run = validate(location, "--set=tier.encryption.key-file=" + file);
+        assertThat(run.verdicts()).contains("object store fail");
+        assertThat(run.out()).contains("is not a key file");
+    }
+
+    @Test
     void theDirectoryOfAnotherClusterFails() throws IOException {
         Files.createDirectories(directory.resolve("data/raft/" + UUID.randomUUID()));
 
