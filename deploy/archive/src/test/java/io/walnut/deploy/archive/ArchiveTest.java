@@ -62,7 +62,8 @@ class ArchiveTest {
         assertThat(filesIn(home.resolve("lib")))
                 .noneMatch(name ->
                         name.matches("(commons-|proto-google-common-protos|opentelemetry-sdk-(logs|metrics)).*"))
-                .noneMatch(name -> name.matches("(kafka-raft|kafka-storage-api|caffeine|jopt-simple|scala-).*"));
+                .noneMatch(name -> name.matches("(kafka-raft|kafka-storage-api|caffeine|jopt-simple|scala-).*"))
+                .noneMatch(name -> name.matches("(apache5?-client|httpclient|httpcore|netty-).*"));
     }
 
     /** Ratis needs Dropwizard's library, and Kafka needs Yammer's. Only the versions tell their files apart. */
