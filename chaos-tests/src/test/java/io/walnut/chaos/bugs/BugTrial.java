@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -59,7 +60,7 @@ final class BugTrial {
 
     private final Path directory;
 
-    /** In an empty directory, which keeps what it leaves. */
+    /** Uses a directory that each run empties first, and that keeps the files of the run. */
     BugTrial(Path directory) {
         this.directory = directory;
     }
@@ -67,6 +68,7 @@ final class BugTrial {
     /** Runs it to its end, without a bug when there is none to be planted. */
     Outcome run(Owner owner, Optional<PlantedBug> bug, long seed, Duration atMost)
             throws IOException, InterruptedException {
+        deleteEarlierTrial();
         Files.createDirectories(directory);
         Path reached = directory.resolve("reached");
         Path result = directory.resolve("result.json");
@@ -98,6 +100,17 @@ final class BugTrial {
         }
         requireWorkingRules();
         return outcome(Files.exists(reached), result);
+    }
+
+    /** Otherwise a trial that fails to start would report the result of an earlier one. */
+    private void deleteEarlierTrial() throws IOException {
+        if (Files.exists(directory)) {
+            try (Stream<Path> files = Files.walk(directory)) {
+                for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                    Files.delete(file);
+                }
+            }
+        }
     }
 
     /** A rule that fails is not the bug that it was to plant, and what is found then is nothing. */

@@ -101,6 +101,7 @@ class PlantedRulesTest {
 
     @Test
     void nothingIsFoundWhereNothingIsPlanted() throws Exception {
+        Files.writeString(directory.resolve("reached"), "by an earlier trial");
         Outcome outcome = new BugTrial(directory).run(JUDGE, Optional.empty(), 1, AT_MOST);
 
         assertThat(outcome.signs()).as(outcome.text()).isEmpty();
