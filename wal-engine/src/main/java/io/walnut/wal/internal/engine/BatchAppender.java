@@ -83,7 +83,7 @@ final class BatchAppender {
     /** Appends without waiting. The caller writes the batch later. */
     long stage(BatchRecords batch) throws WalException {
         long lsn = takeAndLock(batch);
-        writer.window.served(0); // the batches of the last group came from this thread, so no others are about to join
+        writer.window.staged();
         state.mutex.unlock();
         return lsn;
     }

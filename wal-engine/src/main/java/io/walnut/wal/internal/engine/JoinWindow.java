@@ -11,6 +11,7 @@ final class JoinWindow {
     private int lastBatches;
     private long lastWriteNanos;
     private boolean open;
+    private boolean lastWasStaged;
     private volatile int joined; // batches of the next group, while the window is open
 
     JoinWindow(EngineState state) {
@@ -26,6 +27,11 @@ final class JoinWindow {
         lastWriteNanos = nanos;
     }
 
+    /** The last batch was staged. Its thread says when to write, so no others are about to join. */
+    void staged() {
+        lastWasStaged = true;
+    }
+
     void served(int batches) {
         lastBatches = batches;
     }
@@ -33,7 +39,7 @@ final class JoinWindow {
     /** Releases the mutex meanwhile. */
     @SuppressWarnings("ThreadPriorityCheck") // correctness does not depend on it, and the wait is bounded
     void await(WriteGroups groups) {
-        if (lastBatches < 2) {
+        if (lastBatches < 2 || lastWasStaged) {
             return;
         }
         open = true;
@@ -62,6 +68,7 @@ final class JoinWindow {
      * @param largeEnough whether the group needs no further batches
      */
     void joined(WriteGroup group, boolean largeEnough) {
+        lastWasStaged = false;
         if (open) {
             joined = group.batches() + (largeEnough ? lastBatches : 0);
         }
