@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.IntConsumer;
 import java.util.zip.CRC32C;
@@ -30,6 +31,9 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
 
     /** About how much longer a record is in Walnut's encoding, where it has its whole time. */
     private static final int RECORD_GROWTH_BYTES = 8;
+
+    /** The buffer for decompressed records starts this much larger than the batch, and grows by the same factor. */
+    private static final int USUAL_RATIO = 3;
 
     private static final long SNAPPY_MAGIC = 0x82534E4150505900L;
     private static final int SNAPPY_HEADER_BYTES = 16;
@@ -105,9 +109,16 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
             checkSnappyBlocks(body, maxBytes);
         }
         try (InputStream in = batch.recordInputStream(BufferSupplier.NO_CACHING)) {
-            byte[] records = in.readNBytes(maxBytes + 1);
-            checkLength(records.length, maxBytes);
-            return ByteBuffer.wrap(records);
+            byte[] records = new byte[Math.clamp((long) USUAL_RATIO * body.capacity(), 1, maxBytes + 1)];
+            int length = 0;
+            while (true) {
+                length += in.readNBytes(records, length, records.length - length);
+                checkLength(length, maxBytes);
+                if (length < records.length) {
+                    return ByteBuffer.wrap(records, 0, length);
+                }
+                records = Arrays.copyOf(records, (int) Math.min(maxBytes + 1L, (long) USUAL_RATIO * length));
+            }
         }
     }
 

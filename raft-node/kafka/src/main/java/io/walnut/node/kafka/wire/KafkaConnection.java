@@ -1,11 +1,12 @@
 package io.walnut.node.kafka.wire;
 
-import io.walnut.node.net.MemoryBudget;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
 import io.walnut.node.net.GatedConnection;
+import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
 import io.walnut.node.service.CallContext;
@@ -116,6 +117,7 @@ final class KafkaConnection {
     }
 
     void start() {
+        channel.config().setAllocator(PooledByteBufAllocator.DEFAULT); // the default one does not reuse large buffers
         channel.pipeline().addLast(input);
         Thread.ofVirtual().name("kafka-connection").start(this::run);
     }
