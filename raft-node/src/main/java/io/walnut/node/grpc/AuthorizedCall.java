@@ -18,6 +18,7 @@ import io.walnut.node.service.CallContext;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -52,13 +53,16 @@ final class AuthorizedCall<Q, A> extends ForwardingServerCall.SimpleForwardingSe
     static ServerServiceDefinition guard(ServerServiceDefinition service, GrpcErrors errors) {
         List<ServerMethodDefinition<?, ?>> methods = new ArrayList<>();
         service.getMethods().forEach(method -> methods.add(guard(method, errors)));
-        var descriptor = ServiceDescriptor.newBuilder(
-                        service.getServiceDescriptor().getName())
-                .setSchemaDescriptor(service.getServiceDescriptor().getSchemaDescriptor());
+        return define(service.getServiceDescriptor(), methods);
+    }
+
+    /** Returns a service with the name and the schema of another one, but with these methods. */
+    static ServerServiceDefinition define(ServiceDescriptor like, Collection<ServerMethodDefinition<?, ?>> methods) {
+        var descriptor = ServiceDescriptor.newBuilder(like.getName()).setSchemaDescriptor(like.getSchemaDescriptor());
         methods.forEach(method -> descriptor.addMethod(method.getMethodDescriptor()));
-        var guarded = ServerServiceDefinition.builder(descriptor.build());
-        methods.forEach(guarded::addMethod);
-        return guarded.build();
+        var service = ServerServiceDefinition.builder(descriptor.build());
+        methods.forEach(service::addMethod);
+        return service.build();
     }
 
     private static <Q, A> ServerMethodDefinition<RequestParser.Parsed<Q>, A> guard(

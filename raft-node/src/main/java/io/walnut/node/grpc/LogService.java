@@ -1,6 +1,11 @@
 package io.walnut.node.grpc;
 
+import io.grpc.BindableService;
+import io.grpc.MethodDescriptor;
+import io.grpc.ServerMethodDefinition;
+import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.ServerCallStreamObserver;
+import io.grpc.stub.ServerCalls;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.AppendReceipt;
 import io.walnut.node.service.CallContext;
@@ -45,22 +50,23 @@ import io.walnut.protocol.v1.ListLogsResponse;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.OpenProducerRequest;
 import io.walnut.protocol.v1.OpenProducerResponse;
-import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
 import io.walnut.protocol.v1.ResolveProducerRequest;
 import io.walnut.protocol.v1.ResolveProducerResponse;
 import io.walnut.protocol.v1.SealLogRequest;
 import io.walnut.protocol.v1.SealLogResponse;
-import io.walnut.protocol.v1.TailRequest;
 import io.walnut.protocol.v1.TrimLogRequest;
 import io.walnut.protocol.v1.TrimLogResponse;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 
 /** Translates the gRPC calls on logs into operations of the service layer. All handlers but AppendStream run in virtual threads. */
-final class LogService extends LogServiceGrpc.LogServiceImplBase {
+final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     private final NodeService service;
     private final LogOperations logs;
     private final GrpcErrors errors;
@@ -118,13 +124,30 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase {
     }
 
     @Override
-    public void read(ReadRequest request, StreamObserver<ReadResponse> client) {
-        new ReadStream(client, errors, hasSockets).read(service.reads(), request);
+    public ServerServiceDefinition bindService() {
+        Map<String, ServerMethodDefinition<?, ?>> methods = new LinkedHashMap<>();
+        Stream.concat(
+                        LogServiceGrpc.bindService(this).getMethods().stream(),
+                        Stream.of(
+                                withPages(
+                                        LogServiceGrpc.getReadMethod(),
+                                        (request, client) ->
+                                                new ReadStream(client, errors).read(service.reads(), request)),
+                                withPages(
+                                        LogServiceGrpc.getTailMethod(),
+                                        (request, client) ->
+                                                new ReadStream(client, errors).tail(service.reads(), request))))
+                .forEach(method -> methods.put(method.getMethodDescriptor().getFullMethodName(), method));
+        return AuthorizedCall.define(LogServiceGrpc.getServiceDescriptor(), methods.values());
     }
 
-    @Override
-    public void tail(TailRequest request, StreamObserver<ReadResponse> client) {
-        new ReadStream(client, errors, hasSockets).tail(service.reads(), request);
+    /** Replaces a generated method with one that sends {@link PageMessage}s. */
+    private <Q> ServerMethodDefinition<Q, PageMessage> withPages(
+            MethodDescriptor<Q, ReadResponse> method, ServerCalls.ServerStreamingMethod<Q, PageMessage> handler) {
+        return ServerMethodDefinition.create(
+                method.toBuilder(method.getRequestMarshaller(), new PageMessage.Marshaller(hasSockets))
+                        .build(),
+                ServerCalls.asyncServerStreamingCall(handler));
     }
 
     @Override
@@ -138,7 +161,7 @@ final class LogService extends LogServiceGrpc.LogServiceImplBase {
                             request.getKey().asReadOnlyByteBuffer(),
                             ReadStream.consistency(request.getConsistency()),
                             ReadStream.freshness(request.getFreshness()))
-                    .ifPresent(record -> answer.setRecord(ReadStream.batch(record, false)));
+                    .ifPresent(record -> answer.setRecord(PageMessage.copyOf(record)));
             return answer.build();
         });
     }

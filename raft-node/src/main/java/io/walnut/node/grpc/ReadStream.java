@@ -1,7 +1,5 @@
 package io.walnut.node.grpc;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.ServerCallStreamObserver;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.batch.RecordPage;
@@ -13,13 +11,11 @@ import io.walnut.node.service.ReadSink;
 import io.walnut.node.service.ReadSpec;
 import io.walnut.node.service.ServiceException;
 import io.walnut.protocol.v1.CompactedRange;
-import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.protocol.v1.Freshness;
 import io.walnut.protocol.v1.ReadConsistency;
 import io.walnut.protocol.v1.ReadRequest;
 import io.walnut.protocol.v1.ReadResponse;
 import io.walnut.protocol.v1.RecordFilter;
-import io.walnut.protocol.v1.StoredBatch;
 import io.walnut.protocol.v1.TailRequest;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -28,11 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /** One Read or Tail call. It runs in its own virtual thread, which gRPC's callbacks for readiness and cancellation unpark. */
 final class ReadStream implements ReadSink {
-    private final ServerCallStreamObserver<ReadResponse> client;
+    private final ServerCallStreamObserver<PageMessage> client;
     private final GrpcErrors errors;
-
-    /** Whether gRPC has copied a message when it has taken it. Inside one process, the client gets the same object. */
-    private final boolean hasSocket;
 
     private boolean heartbeats;
 
@@ -40,10 +33,9 @@ final class ReadStream implements ReadSink {
         void run(CallContext call) throws ServiceException;
     }
 
-    ReadStream(StreamObserver<ReadResponse> client, GrpcErrors errors, boolean hasSocket) {
-        this.client = (ServerCallStreamObserver<ReadResponse>) client;
+    ReadStream(StreamObserver<PageMessage> client, GrpcErrors errors) {
+        this.client = (ServerCallStreamObserver<PageMessage>) client;
         this.errors = errors;
-        this.hasSocket = hasSocket;
     }
 
     void read(ReadOperations reads, ReadRequest request) {
@@ -133,34 +125,20 @@ final class ReadStream implements ReadSink {
     @Override
     public void send(LogInfo log, RecordPage page, boolean atEnd) {
         ReadResponse.Builder message = ReadResponse.newBuilder();
-        for (RecordPage.Run run : page.runs()) {
-            message.addBatches(batch(run, hasSocket));
-        }
+
         OffsetRanges gaps = page.compacted();
         for (int i = 0; i < gaps.size(); i++) {
             message.addCompacted(
                     CompactedRange.newBuilder().setFromOffset(gaps.from(i)).setToOffset(gaps.to(i)));
         }
-        client.onNext(message.setNextOffset(page.nextOffset())
-                .setEndOffset(log.endOffset())
-                .setAtEnd(atEnd)
-                .setSealed(log.sealed())
-                .setLogId(log.id())
-                .setBeats(heartbeats)
-                .build());
-    }
-
-    /** @param hasSocket whether the message is serialized before a mapped run is released, so that it needs no copy */
-    static StoredBatch.Builder batch(RecordPage.Run run, boolean hasSocket) {
-        return StoredBatch.newBuilder()
-                .setBaseOffset(run.baseOffset())
-                .setTimestampMs(run.timestampMs())
-                .setBatch(EncodedBatch.newBuilder()
-                        .setRecords(
-                                hasSocket || !run.bytes().isDirect()
-                                        ? UnsafeByteOperations.unsafeWrap(run.bytes())
-                                        : ByteString.copyFrom(run.bytes().duplicate()))
-                        .setCount(run.count())
-                        .setCrc32C(run.crc32c()));
+        client.onNext(new PageMessage(
+                page.runs(),
+                message.setNextOffset(page.nextOffset())
+                        .setEndOffset(log.endOffset())
+                        .setAtEnd(atEnd)
+                        .setSealed(log.sealed())
+                        .setLogId(log.id())
+                        .setBeats(heartbeats)
+                        .build()));
     }
 }
