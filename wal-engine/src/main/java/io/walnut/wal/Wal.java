@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -150,6 +151,16 @@ public final class Wal implements AutoCloseable {
      */
     public ByteBuffer borrow(long lsn, Consumer<Runnable> release) throws WalException {
         return engine.borrow(lsn, release);
+    }
+
+    /**
+     * Copies a part of a record's payload without verifying it, which would take the whole frame. The caller must have a checksum of
+     * its own, and should use {@link #read} if that does not match.
+     *
+     * @return empty if the part cannot be read in this way, for example because its frame is compressed
+     */
+    public Optional<ByteBuffer> readUnverified(long lsn, int position, int length) throws WalException {
+        return engine.readUnverified(lsn, position, length);
     }
 
     /** Reads the tag of a record without copying its payload. */

@@ -11,12 +11,17 @@ import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.state.StateStorage;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.EntryBytes;
+import io.walnut.node.raft.storage.SharedEntries;
 import io.walnut.node.raft.storage.TermHistory;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.read.AcceptedLossException;
 import io.walnut.wal.Wal;
+import io.walnut.wal.WalException;
 import io.walnut.wal.WalOptions;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.BatchReader;
+import io.walnut.wal.logs.Command.AppendItem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -51,6 +56,8 @@ public final class GroupStorage implements StateStorage {
 
     private final ReplicatedState state;
     private final Path directory;
+    private final SharedEntries sharedEntries =
+            new SharedEntries(Runtime.getRuntime().maxMemory() / 48);
     private final WalOptions walOptions;
     private final AppliedSignal applied;
     private final CheckedConsumer<RaftServer.Division, IOException> onLogInstalled;
@@ -175,7 +182,29 @@ public final class GroupStorage implements StateStorage {
         if (!entry.hasRemaining()) {
             throw new AcceptedLossException(lsn);
         }
-        return EntryBytes.command(entry).orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
+        ByteBuffer command =
+                EntryBytes.command(entry).orElseThrow(() -> new IOException("entry " + lsn + " has no command"));
+        sharedEntries.learn(lsn, entry, command);
+        return command;
+    }
+
+    /** Returns a source of batches that works like {@link #readCommand}, but reads only a part of an entry where it can. */
+    BatchReader.Source batches(@Nullable Consumer<Runnable> release) {
+        return new BatchReader.Source() {
+            @Override
+            public ByteBuffer readCommand(long lsn) throws IOException {
+                return GroupStorage.this.readCommand(lsn, release);
+            }
+
+            @Override
+            public @Nullable AppendItem readBatch(long logId, BatchLocation location) throws IOException {
+                try {
+                    return stockLog != null ? null : sharedEntries.read(wal(), logId, location);
+                } catch (WalException e) {
+                    return null; // reading the whole entry reports the cause, and records any damage
+                }
+            }
+        };
     }
 
     @Override

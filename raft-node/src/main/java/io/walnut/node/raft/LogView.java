@@ -76,12 +76,12 @@ public final class LogView {
 
     /** Returns a reader of the records of logs. */
     public PageReader pages() {
-        return new PageReader(state::index, this::readCommand, archive);
+        return new PageReader(state::index, storage.batches(null), archive);
     }
 
     /** Like {@link #pages()}, but pages may be views of mapped segments, valid until the tasks passed to {@code release} have run. */
     public PageReader pages(Consumer<Runnable> release) {
-        return new PageReader(state::index, lsn -> storage.readCommand(lsn, release), archive);
+        return new PageReader(state::index, storage.batches(release), archive);
     }
 
     /** Returns at most {@code limit} logs, sorted by name, whose names start with {@code prefix} and come after {@code after}. */

@@ -4,6 +4,7 @@ import io.walnut.wal.logs.Command.AppendItem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads batches of a log at given locations, with the bytes and the checksum that the client sent. If a command contains
@@ -20,6 +21,11 @@ public final class BatchReader {
     public interface Source {
         /** Returns the command at an LSN. The implementation verifies its checksum. */
         ByteBuffer readCommand(long lsn) throws IOException;
+
+        /** Returns the verified bytes and the checksum of one batch, or null if that takes reading its whole command. */
+        default @Nullable AppendItem readBatch(long logId, BatchLocation location) throws IOException {
+            return null;
+        }
     }
 
     public BatchReader(Source source, long logId) {
@@ -34,6 +40,10 @@ public final class BatchReader {
      */
     public AppendItem read(BatchLocation location) throws IOException {
         if (location.lsn() != commandLsn) {
+            AppendItem alone = source.readBatch(logId, location);
+            if (alone != null) {
+                return alone;
+            }
             ByteBuffer command = source.readCommand(location.lsn());
             commandBytes = command.remaining();
             items = items(command, location.lsn());

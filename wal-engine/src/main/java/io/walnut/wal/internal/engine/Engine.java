@@ -43,6 +43,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -296,6 +297,10 @@ public final class Engine {
 
     public ByteBuffer borrow(long lsn, Consumer<Runnable> release) throws WalException {
         return reader.borrow(lsn, release);
+    }
+
+    public Optional<ByteBuffer> readUnverified(long lsn, int position, int length) throws WalException {
+        return reader.readUnverified(lsn, position, length);
     }
 
     public long tag(long lsn) throws WalException {

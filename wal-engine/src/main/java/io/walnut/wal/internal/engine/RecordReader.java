@@ -13,11 +13,13 @@ import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalTrimmedException;
 import io.walnut.wal.internal.format.InvalidBytesException;
 import io.walnut.wal.internal.segment.FrameReader;
+import io.walnut.wal.internal.segment.PartialRecord;
 import io.walnut.wal.internal.segment.Segment;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -78,6 +80,18 @@ final class RecordReader {
             if (!lent) {
                 segment.release();
             }
+        }
+    }
+
+    /** See {@link io.walnut.wal.Wal#readUnverified}. */
+    Optional<ByteBuffer> readUnverified(long lsn, int position, int length) throws WalException {
+        Segment segment = retain(lsn);
+        try {
+            return PartialRecord.read(segment, lsn, position, length);
+        } catch (IOException | InvalidBytesException e) {
+            return Optional.empty(); // a verified read reports the cause
+        } finally {
+            segment.release();
         }
     }
 

@@ -1,0 +1,124 @@
+package io.walnut.node.raft.storage;
+
+import io.walnut.wal.Wal;
+import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.Command.AppendItem;
+import io.walnut.wal.logs.MalformedException;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.SequencedMap;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers where the batches lie in large entries that many logs share. Otherwise the readers of a thousand logs would each read and
+ * verify every entry in full. A batch is verified with a checksum that was computed from the verified entry. Thread-safe.
+ */
+public final class SharedEntries {
+    private static final int MIN_ENTRY_BYTES = 16 << 10;
+    private static final int MIN_LOGS = 4;
+    private static final int LAYOUT_OVERHEAD_BYTES = 160;
+
+    /** Each array has one element per batch. */
+    @SuppressWarnings("ArrayRecordComponent")
+    private record Layout(int[] positions, int[] writerChecksums, int[] checksums) {
+        static final Layout NOT_SHARED = new Layout(new int[0], new int[0], new int[0]);
+
+        long heapBytes() {
+            return LAYOUT_OVERHEAD_BYTES + 3L * Integer.BYTES * positions.length;
+        }
+    }
+
+    private final long maxBytes;
+
+    // Guarded by this.
+    private final SequencedMap<Long, Layout> layouts = new LinkedHashMap<>(16, 0.75f, true);
+    private long bytes;
+
+    /** @param maxBytes the limit for the heap */
+    public SharedEntries(long maxBytes) {
+        this.maxBytes = maxBytes;
+    }
+
+    /** Takes note of a committed and verified entry, of which {@code command} is a slice. */
+    public void learn(long lsn, ByteBuffer entry, ByteBuffer command) {
+        if (entry.remaining() < MIN_ENTRY_BYTES || get(lsn) != null) {
+            return;
+        }
+        List<AppendItem> items = items(command);
+        if (items.size() < MIN_LOGS
+                || items.stream()
+                                .map(AppendItem::logId)
+                                .distinct()
+                                .limit(MIN_LOGS)
+                                .count()
+                        < MIN_LOGS) {
+            put(lsn, Layout.NOT_SHARED);
+            return;
+        }
+        long start = MemorySegment.ofBuffer(entry).address();
+        put(
+                lsn,
+                new Layout(
+                        items.stream()
+                                .mapToInt(item -> (int)
+                                        (MemorySegment.ofBuffer(item.bytes()).address() - start))
+                                .toArray(),
+                        items.stream().mapToInt(AppendItem::crc32c).toArray(),
+                        items.stream()
+                                .mapToInt(item -> checksum(item.logId(), item.count(), item.bytes()))
+                                .toArray()));
+    }
+
+    private static List<AppendItem> items(ByteBuffer command) {
+        try {
+            return switch (Command.decode(command)) {
+                case Command.Append append -> append.items();
+                case Command.Transaction transaction -> transaction.items();
+                default -> List.of();
+            };
+        } catch (MalformedException e) {
+            return List.of(); // the reader of the command reports it
+        }
+    }
+
+    /** Returns a batch without its producer and conditions, or null if its entry is unknown or its bytes are wrong. */
+    public @Nullable AppendItem read(Wal wal, long logId, BatchLocation batch) throws IOException {
+        Layout layout = get(batch.lsn());
+        int slot = batch.slot();
+        if (layout == null || slot >= layout.positions.length) {
+            return null;
+        }
+        return wal.readUnverified(batch.lsn(), layout.positions[slot], batch.bytes())
+                .filter(found -> checksum(logId, batch.count(), found) == layout.checksums[slot])
+                .map(found -> new AppendItem(logId, 0, 0, 0, batch.count(), layout.writerChecksums[slot], found))
+                .orElse(null);
+    }
+
+    private static int checksum(long logId, int count, ByteBuffer batch) {
+        CRC32C crc = new CRC32C();
+        crc.update(ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
+                .putLong(logId)
+                .putInt(count)
+                .flip());
+        crc.update(batch.duplicate());
+        return (int) crc.getValue();
+    }
+
+    private synchronized @Nullable Layout get(long lsn) {
+        return layouts.get(lsn);
+    }
+
+    private synchronized void put(long lsn, Layout layout) {
+        if (layouts.putIfAbsent(lsn, layout) == null) {
+            bytes += layout.heapBytes();
+        }
+        while (bytes > maxBytes) {
+            bytes -= layouts.pollFirstEntry().getValue().heapBytes();
+        }
+    }
+}
