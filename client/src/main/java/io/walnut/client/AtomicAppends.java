@@ -138,7 +138,10 @@ final class AtomicAppends {
             List<AppendAttempts> attempts = request.getAppendsList().stream()
                     .map(append -> new AppendAttempts(append.getLog(), append.getProducer()))
                     .toList();
-            e.resolver = attempts.isEmpty() ? null : () -> wereApplied(attempts);
+            // If every batch is a repeat, the cursors move although no producer advances.
+            boolean mayOnlyMove = request.getMovesCount() > 0
+                    && request.getAppendsList().stream().allMatch(AppendRequest::hasIdempotencyKey);
+            e.resolver = attempts.isEmpty() || mayOnlyMove ? null : () -> wereApplied(attempts);
             throw e;
         }
     }

@@ -237,7 +237,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
         }
         if (failure.resolver == null) {
             throw new IllegalArgumentException(
-                    "expected the failure of append, or of appendAll with records; use Appender.resolve for an appender, and repeat any other call. Found: "
+                    "expected the failure of append, or of appendAll with records (and not with both cursor moves and an idempotency key on every batch); use Appender.resolve for an appender, and repeat any other call. Found: "
                             + failure);
         }
         return failure.resolver.getAsBoolean();

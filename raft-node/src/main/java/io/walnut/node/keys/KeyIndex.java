@@ -204,7 +204,8 @@ public final class KeyIndex implements AutoCloseable {
         }
         var query =
                 new PageReader.Query(offset, offset + 1, 1, 0, record -> !record.deletes() && key.equals(record.key()));
-        return pages.read(logId, query)
+        return new RecordScan(pages, logId)
+                .read(query)
                 .flatMap(page -> page.runs().stream()
                         .filter(run -> run.baseOffset() == offset)
                         .findFirst());

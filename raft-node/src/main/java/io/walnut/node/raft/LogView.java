@@ -100,6 +100,7 @@ public final class LogView {
 
     /** Returns the number of logs. */
     public int size() {
-        return state.index().size();
+        LogIndex index = state.index();
+        return index.size() - (index.idempotencyLog().isPresent() ? 1 : 0);
     }
 }

@@ -6,6 +6,7 @@ import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.Optional;
 
 /** Visits the records of a log one by one. For one thread. */
 public final class RecordScan {
@@ -38,7 +39,7 @@ public final class RecordScan {
             if (Thread.currentThread().isInterrupted()) {
                 throw new InterruptedIOException("this node is stopping");
             }
-            RecordPage page = pages.read(logId, new PageReader.Query(next, to, Long.MAX_VALUE, PAGE_BYTES, null))
+            RecordPage page = read(new PageReader.Query(next, to, Long.MAX_VALUE, PAGE_BYTES, null))
                     .orElse(null);
             if (page == null) { // trimmed or deleted
                 next = pages.index().describe(logId).map(LogInfo::startOffset).orElse(to);
@@ -59,5 +60,24 @@ public final class RecordScan {
             next = page.nextOffset();
         }
         return to;
+    }
+
+    /**
+     * Like {@link PageReader#read}, but skips the idempotency keys whose loss an operator has accepted. Any other log can be trimmed past
+     * its lost records.
+     */
+    public Optional<RecordPage> read(PageReader.Query query) throws IOException {
+        try {
+            return pages.read(logId, query);
+        } catch (PageReader.UnreadableException e) {
+            if (e.getCause() instanceof AcceptedLossException
+                    && pages.index()
+                            .idempotencyLog()
+                            .filter(log -> log.id() == logId)
+                            .isPresent()) {
+                return Optional.of(RecordPage.empty(e.endOffset));
+            }
+            throw e;
+        }
     }
 }

@@ -1,16 +1,14 @@
 package io.walnut.node.retention;
 
-import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.read.RecordScan;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
-import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -38,7 +36,7 @@ import org.slf4j.LoggerFactory;
 final class KeyCompaction {
     private static final Logger LOG = LoggerFactory.getLogger(KeyCompaction.class);
     private static final long DEFAULT_KEEP_DELETES_MS = Duration.ofHours(24).toMillis();
-    private static final long PAGE_BYTES = 1 << 20;
+
     private static final int KEY_OVERHEAD_BYTES = 136;
 
     /**
@@ -51,6 +49,7 @@ final class KeyCompaction {
     record Bounds(long keyBytes, int ranges, Path directory) {}
 
     private final PageReader pages;
+    private final RecordScan scan;
     private final Consumer<Command> apply;
     private final Bounds bounds;
     private final long logId;
@@ -63,14 +62,12 @@ final class KeyCompaction {
     private OffsetRanges.Builder dead = new OffsetRanges.Builder();
     private long expiresMs;
 
-    /** Whether there are records that the codec does not understand. They stay, and so does whatever may hide them. */
-    private boolean unknownKeys;
-
     private Compaction before = Compaction.NONE;
 
     /** @param apply returns when the command has been applied, or throws an exception */
     KeyCompaction(PageReader pages, Consumer<Command> apply, Bounds bounds, long logId, long nowMs) {
         this.pages = pages;
+        this.scan = new RecordScan(pages, logId);
         this.apply = apply;
         this.bounds = bounds;
         this.logId = logId;
@@ -112,7 +109,7 @@ final class KeyCompaction {
     private long learnNewKeys(long end) throws IOException {
         newest.clear();
         keyBytes = 0;
-        return scan(before.cleanOffset(), end, (offset, record, _) -> learn(offset, record));
+        return scan.visit(before.cleanOffset(), end, (offset, record, _) -> learn(offset, record));
     }
 
     /** Leaves half of the free space to the appends. */
@@ -124,7 +121,7 @@ final class KeyCompaction {
     private boolean compactBySorting(long end) throws IOException {
         boolean sorted = false;
         try (var superseded = new SupersededOffsets(bounds.directory, bounds.keyBytes)) {
-            long _ = scan(0, end, (offset, record, _) -> {
+            long _ = scan.visit(0, end, (offset, record, _) -> {
                 ByteBuffer key = record.key();
                 if (key != null) {
                     superseded.add(key, offset);
@@ -152,7 +149,7 @@ final class KeyCompaction {
     /** Removes the superseded and expired records below an offset, which leaves the log clean up to there. */
     private void remove(long clean, Superseded superseded) throws IOException {
         expiresMs = Compaction.NEVER;
-        long _ = scan(0, clean, (offset, record, appendedMs) -> judge(offset, record, appendedMs, superseded));
+        long _ = scan.visit(0, clean, (offset, record, appendedMs) -> judge(offset, record, appendedMs, superseded));
         before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs);
         submit();
     }
@@ -179,7 +176,7 @@ final class KeyCompaction {
             endsMs = Compaction.after(record.timeMs(appendedMs), record.timeToLiveMs());
         }
         ByteBuffer key = record.key();
-        if (unknownKeys && key != null) {
+        if (scan.skippedRecords() && key != null) { // those records stay, and so does whatever may hide them
             endsMs = Compaction.NEVER;
         }
         if (endsMs <= nowMs || (key != null && superseded.test(offset, key))) {
@@ -198,44 +195,5 @@ final class KeyCompaction {
                 keepDeletesMs,
                 new Compaction(dead.build(), before.cleanOffset(), before.timestampMs(), before.expiresMs())));
         dead = new OffsetRanges.Builder();
-    }
-
-    private interface Visitor {
-        /** Returns false to stop in front of this record. */
-        boolean visit(long offset, BatchView record, long appendedMs) throws IOException;
-    }
-
-    /** Visits the records that are left between two offsets, and returns the offset at which it stopped. */
-    private long scan(long from, long to, Visitor visitor) throws IOException {
-        BatchView record = new BatchView();
-        long next = from;
-        while (next < to) {
-            if (Thread.currentThread().isInterrupted()) {
-                throw new InterruptedIOException("this node is stopping");
-            }
-            RecordPage page = pages.read(logId, new PageReader.Query(next, to, Long.MAX_VALUE, PAGE_BYTES, null))
-                    .orElse(null);
-            if (page == null) { // trimmed or deleted
-                next = pages.index()
-                        .span(logId, 0, 0)
-                        .map(span -> span.log().startOffset())
-                        .orElse(to);
-                continue;
-            }
-            for (RecordPage.Run run : page.runs()) {
-                try {
-                    for (record.over(run.bytes()); record.next(); ) {
-                        long offset = run.baseOffset() + record.ordinal();
-                        if (offset >= next && offset < to && !visitor.visit(offset, record, run.timestampMs())) {
-                            return offset;
-                        }
-                    }
-                } catch (MalformedRecordException e) {
-                    unknownKeys = true;
-                }
-            }
-            next = page.nextOffset();
-        }
-        return to;
     }
 }

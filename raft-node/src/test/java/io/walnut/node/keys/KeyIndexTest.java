@@ -2,10 +2,15 @@ package io.walnut.node.keys;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.FirstAppend;
+import io.walnut.wal.logs.KeyChecks;
+import io.walnut.wal.logs.KeyHash;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -43,10 +48,14 @@ class KeyIndexTest {
     Path directory = Path.of(".");
 
     private final Map<Long, ByteBuffer> wal = new ConcurrentHashMap<>();
+    private final Set<Long> lost = ConcurrentHashMap.newKeySet();
     private final AtomicLong reads = new AtomicLong();
     private volatile LogIndex logs = new LogIndex();
     private final PageReader pages = new PageReader(() -> logs, lsn -> {
         reads.incrementAndGet();
+        if (lost.contains(lsn)) {
+            throw new AcceptedLossException(lsn);
+        }
         return Objects.requireNonNull(wal.get(lsn)).duplicate();
     });
     private final Map<Integer, Long> newest = new HashMap<>();
@@ -236,6 +245,27 @@ class KeyIndexTest {
             apply(new Command.EndTransaction(nowMs, "t", producer, commit));
             newest.put(1, commit ? 1L : 0L);
             check(index, IntStream.of(1));
+        }
+    }
+
+    @Test
+    void anAcceptedLossFailsGetsButCostsOnlyTheLostIdempotencyKeys() throws Exception {
+        for (int id = 0; id < 4096; id++) {
+            var checks = new KeyChecks(null, null, new KeyChecks.Idempotency(new KeyHash(0, id), 0, 0, null));
+            apply(new Command.Append(nowMs, List.of(batch(0, IntStream.of(id)).withKeys(checks))));
+            if (id % 2048 == 2047) {
+                apply(new Command.Append(nowMs, IdempotencyLog.dueBatches(logs, 1 << 20)));
+            }
+        }
+        for (long logId : logs.ids()) {
+            lost.add(logs.locate(logId, 0, 1).getFirst().lsn());
+        }
+        try (KeyIndex index = open()) {
+            assertThatThrownBy(() -> check(index, IntStream.of(0))).hasCauseInstanceOf(AcceptedLossException.class);
+            assertThat(index.newest(2, FirstAppend.recordKey(new KeyHash(0, 2047)), deadline()))
+                    .isEmpty();
+            assertThat(index.newest(2, FirstAppend.recordKey(new KeyHash(0, 2048)), deadline()))
+                    .isPresent();
         }
     }
 }

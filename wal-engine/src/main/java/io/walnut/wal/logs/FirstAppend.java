@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
  *
  * @param id the hash of the log's id and the idempotency key
  * @param contentHash the hash of the records
- * @param expiresMs from this time on, the key counts as unused
+ * @param expiresMs {@code timestampMs} plus the log's window
  */
 public record FirstAppend(KeyHash id, long contentHash, long firstOffset, long timestampMs, long expiresMs) {
     static final int BYTES = KeyHash.BYTES + 4 * Long.BYTES;

@@ -63,7 +63,7 @@ final class IdempotencyKeys {
             }
             first = key.earlier();
         }
-        if (first != null && nowMs < first.expiresMs()) {
+        if (first != null && isInUse(first, nowMs)) {
             return first.contentHash() == key.contentHash()
                     ? new Result.Appended(first.firstOffset(), first.firstOffset() + count, first.timestampMs(), true)
                     : log.notAppended(
@@ -78,6 +78,18 @@ final class IdempotencyKeys {
                         Reason.TOO_MANY_KEYS,
                         MAX_IN_HEAP + " idempotency keys are waiting to be stored, which is the maximum",
                         0);
+    }
+
+    /** Compares visible times, so that a clock that was ahead for a while does not end the window. */
+    private boolean isInUse(FirstAppend first, long nowMs) {
+        Rewinds times = index.rewinds();
+        return times.visible(nowMs) - times.visible(first.timestampMs()) < first.expiresMs() - first.timestampMs();
+    }
+
+    /** Makes the retention of the internal log follow a rewind, after which stored times no longer say how old a key is. */
+    synchronized void rewind(Rewinds.Step step) {
+        Arrays.setAll(
+                lastExpiryMs, n -> lastExpiryMs[n] == 0 ? 0 : Compaction.after(lastExpiryMs[n], step.distanceMs()));
     }
 
     /** Records a batch that has just been appended. */

@@ -462,6 +462,7 @@ public final class LogIndex {
             var step = new Rewinds.Step(timeMs(), toMs);
             rewinds = rewinds.then(step);
             byId.changeAll(log -> log.rewind(step));
+            keys.idempotency.rewind(step);
             retention.allChanged();
             compactions.allChanged();
             archive.due.allChanged();

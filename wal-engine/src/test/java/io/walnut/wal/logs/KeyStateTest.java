@@ -201,4 +201,13 @@ class KeyStateTest {
         }
         assertThat(index.details("a").orElseThrow().cursors()).containsEntry("c", 1L);
     }
+
+    @Test
+    void aKeyIsStillInUseAfterAClockThatWasAheadHasBeenCorrected() {
+        append(once(1));
+        apply(new Command.Append(nowMs + 100 * WINDOW_MS, List.of(plain(2, 1))));
+        apply(new Command.Rewind(++nowMs));
+        nowMs++;
+        assertThat(append(once(1))).isEqualTo(new Appended(0, 2, 5000, true));
+    }
 }

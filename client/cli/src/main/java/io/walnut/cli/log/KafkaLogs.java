@@ -45,7 +45,7 @@ public final class KafkaLogs {
 
     private static void warn(String topic, Terminal terminal) {
         terminal.err()
-                .println("walnut: Kafka clients cannot see the log '" + topic
+                .println("walnut: Kafka clients and workers of partitions cannot see the log '" + topic
                         + "', because the topic of that name uses the log '" + topic + FIRST_PARTITION
                         + "'; choose another name if they need both");
     }

@@ -23,7 +23,7 @@ public final class Partitions {
                 if (!logs.contains(name)) {
                     return logs;
                 }
-            } catch (WalnutException e) {
+            } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
                 noLog.addSuppressed(e);
             }
             throw noLog;
