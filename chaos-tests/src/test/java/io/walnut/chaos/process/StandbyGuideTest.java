@@ -96,7 +96,7 @@ class StandbyGuideTest {
         regions.awaitReady();
         regions.stop("far1");
         checkRecordsCursorsAndProducers("far2");
-        try (Walnut walnut = connect("far2")) {
+        try (Walnut walnut = regions.connect("far2")) {
             assertThat(walnut.append("orders", order(RECORDS)).firstOffset()).isEqualTo(RECORDS);
             assertThat(new ClusterMembers(walnut).list())
                     .extracting(member -> member.id() + " " + member.state())
@@ -128,7 +128,7 @@ class StandbyGuideTest {
     /** Returns an index that the standby has reached. */
     private long writeWhileTheStandbyFollows() throws Exception {
         regions.awaitReady();
-        try (Walnut walnut = connect("host1")) {
+        try (Walnut walnut = regions.connect("host1")) {
             walnut.createLog("orders");
             try (Appender appender = walnut.resume("orders", "shop")) {
                 for (int i = 0; i < RECORDS; i++) {
@@ -192,7 +192,7 @@ class StandbyGuideTest {
 
     /** Returns an index that the standby has missed. */
     private long writeWhileTheStandbyIsAway() throws Exception {
-        try (Walnut walnut = connect("host1")) {
+        try (Walnut walnut = regions.connect("host1")) {
             walnut.append("orders", order(-1));
             Await.until("a lag", () -> regions.metric(LAG_ENTRIES) > 0 && regions.metric(LAG_SECONDS) >= 1);
             new ClusterMembers(walnut).transferLeader("");
@@ -205,7 +205,7 @@ class StandbyGuideTest {
     }
 
     private void checkRecordsCursorsAndProducers(String machine) {
-        try (Walnut walnut = connect(machine);
+        try (Walnut walnut = regions.connect(machine);
                 LogReader reader = walnut.read("orders", 0);
                 Appender appender = walnut.resume("orders", "shop")) {
             long next = 0;
@@ -244,7 +244,7 @@ class StandbyGuideTest {
         warnings.list = new CopyOnWriteArrayList<>();
         warnings.start();
         logger.addAppender(warnings);
-        try (Walnut walnut = connect("far1")) {
+        try (Walnut walnut = regions.connect("far1")) {
             var before = walnut.status();
             assertThatThrownBy(() -> regions.run("walnut server --config walnut.yaml --set cluster.id="
                             + before.clusterId() + " # on host1"))
@@ -262,13 +262,6 @@ class StandbyGuideTest {
             logger.detachAppender(warnings);
         }
         StandbyRegions.HOME.forEach(regions::stop);
-    }
-
-    private Walnut connect(String machine) {
-        return Walnut.builder()
-                .endpoints(regions.address(machine, "client"))
-                .deadline(Duration.ofMinutes(1))
-                .build();
     }
 
     private static Record order(long number) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.chaos.Await;
 import io.walnut.chaos.cluster.network.LinkProxy;
 import io.walnut.chaos.cluster.network.Network.Trouble;
+import io.walnut.client.Walnut;
 import io.walnut.node.Main;
 import io.walnut.node.Node;
 import io.walnut.node.StartException;
@@ -118,6 +119,13 @@ final class StandbyRegions implements AutoCloseable {
         }
         running.put(machine, Node.start(NodeConfig.load(Path.of(words.get(config)), Map.of(), flags), failures::add));
         return "";
+    }
+
+    Walnut connect(String machine) {
+        return Walnut.builder()
+                .endpoints(address(machine, "client"))
+                .deadline(Duration.ofMinutes(1))
+                .build();
     }
 
     void awaitReady() throws Exception {
