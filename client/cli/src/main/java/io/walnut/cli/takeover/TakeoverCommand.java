@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -81,11 +82,12 @@ public final class TakeoverCommand implements Callable<Integer> {
             for (Promotion.Step step : takeover.steps()) {
                 step.run();
             }
-            print(config.nodeId(), takeover.outcome(), file);
+            print(standby, takeover.outcome(), file);
         }
     }
 
-    private void print(String node, Takeover.Outcome outcome, Path file) {
+    private void print(EffectiveConfig standby, Takeover.Outcome outcome, Path file) {
+        String node = standby.config().nodeId();
         PrintWriter out = spec.commandLine().getOut();
         TakeoverMark mark = outcome.mark();
         String time = mark.timeMs() > 0 ? Instant.ofEpochMilli(mark.timeMs()).toString() : null;
@@ -96,6 +98,8 @@ public final class TakeoverCommand implements Callable<Integer> {
             fields.put("index", mark.index());
             fields.put("time", time);
             fields.put("logs", mark.logs());
+            fields.put("packs", mark.packs());
+            fields.put("pack_bytes", mark.packBytes());
             fields.put("file", file.toString());
             out.println(Output.json(fields));
             return;
@@ -105,6 +109,14 @@ public final class TakeoverCommand implements Callable<Integer> {
                 + (time == null ? "" : " and time " + time) + ", with " + mark.logs()
                 + (mark.logs() == 1 ? " log." : " logs."));
         out.println("Later records are missing, and their offsets will be used again.");
+        if (mark.packs() > 0) {
+            String location = Objects.requireNonNull(standby.values().get("tier.location"))
+                    .text();
+            out.println("Its archived records are in " + mark.packs() + (mark.packs() == 1 ? " pack" : " packs")
+                    + " of the old cluster (" + mark.packBytes() + " bytes), which must exist at tier.location ("
+                    + location + ").");
+            out.println("This command has not checked them; run 'walnut alarm ls' after the start.");
+        }
         out.println("Keep the old members stopped, start this node, and restart the clients with its address:");
         out.println("  walnut server --config " + file);
     }

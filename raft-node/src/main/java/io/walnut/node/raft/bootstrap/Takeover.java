@@ -8,6 +8,7 @@ import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.security.OwnerOnly;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -136,11 +137,14 @@ public final class Takeover {
         TakeoverMark mark;
         try (RestoredMember member = new RestoredMember(first.options)) {
             log.copyTo(member);
+            List<Pack> packs = member.neededPacks();
             mark = new TakeoverMark(
                     standby.groupId(),
                     member.index(),
                     member.logs().timeMs(),
-                    member.logs().size());
+                    member.logs().size(),
+                    packs.size(),
+                    packs.stream().mapToLong(Pack::bytes).sum());
             member.finish();
         }
         mark.write(directory);

@@ -17,8 +17,10 @@ import org.slf4j.LoggerFactory;
  * @param index the last entry that the standby had received
  * @param timeMs the time of the logs at that entry; 0 if no entry had a time
  * @param logs the number of named logs at that entry
+ * @param packs the number of packs in which these logs have archived records
+ * @param packBytes the size of these packs
  */
-public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs) {
+public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs, int packs, long packBytes) {
     private static final Logger LOG = LoggerFactory.getLogger(TakeoverMark.class);
     private static final String FILE_NAME = "taken-over";
 
@@ -26,7 +28,8 @@ public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs) {
     public void write(Path groupDirectory) throws IOException {
         DurableFiles.replace(
                 groupDirectory.resolve(FILE_NAME),
-                StandardCharsets.UTF_8.encode(oldGroup + " " + index + " " + timeMs + " " + logs + "\n"));
+                StandardCharsets.UTF_8.encode(
+                        oldGroup + " " + index + " " + timeMs + " " + logs + " " + packs + " " + packBytes + "\n"));
     }
 
     /** Returns nothing if the file is missing or unusable. */
@@ -37,14 +40,16 @@ public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs) {
         }
         try {
             String[] fields = Files.readString(file).strip().split(" ", -1);
-            if (fields.length < 4) {
-                throw new IOException("found " + fields.length + " fields, expected 4");
+            if (fields.length < 6) {
+                throw new IOException("found " + fields.length + " fields, expected 6");
             }
             return Optional.of(new TakeoverMark(
                     UUID.fromString(fields[0]),
                     Long.parseLong(fields[1]),
                     Long.parseLong(fields[2]),
-                    Integer.parseInt(fields[3])));
+                    Integer.parseInt(fields[3]),
+                    Integer.parseInt(fields[4]),
+                    Long.parseLong(fields[5])));
         } catch (IOException | IllegalArgumentException e) {
             LOG.warn("{} is not usable and is ignored: {}", file, e.getMessage());
             return Optional.empty();

@@ -1,4 +1,4 @@
-package io.walnut.chaos.process;
+package io.walnut.chaos.sim;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -75,7 +75,12 @@ class StandbyGuideTest {
     void theStandbyTakesOverAndGrowsToThreeMembers() throws Exception {
         startTheOldCluster();
         regions.configure("far1", blocks.remove());
-        assertThat(runNextBlock()).contains("standby");
+        runNextBlock();
+        try (Walnut walnut = regions.connect("host1")) {
+            assertThat(new ClusterMembers(walnut).list())
+                    .extracting(ClusterMembers.Member::state)
+                    .containsOnlyOnce("standby");
+        }
         long received = writeWhileTheStandbyFollows();
         regions.stop("far1");
         long missed = writeWhileTheStandbyIsAway();

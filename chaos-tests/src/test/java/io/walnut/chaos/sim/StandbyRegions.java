@@ -1,4 +1,4 @@
-package io.walnut.chaos.process;
+package io.walnut.chaos.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,6 +13,8 @@ import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
@@ -96,7 +98,7 @@ final class StandbyRegions implements AutoCloseable {
         });
     }
 
-    /** Runs a line like {@code walnut ... # on MACHINE}, and returns its output. */
+    /** Runs a line like {@code walnut ... # on MACHINE}, and returns its output without the tables. */
     String run(String line) throws ConfigException, StartException {
         String[] parts = line.split("# on ", -1);
         String machine = parts.length > 1 ? parts[1] : "";
@@ -108,9 +110,13 @@ final class StandbyRegions implements AutoCloseable {
             words.set(config, file(machine, words.get(config)).toString());
         }
         if (!words.getFirst().equals("server")) {
-            Program.Ended ended = InlineProgram.run(words);
-            assertThat(ended.exitCode()).as("%s", ended).isZero();
-            return ended.out();
+            StringWriter text = new StringWriter();
+            int exitCode = Main.commandLine()
+                    .setOut(new PrintWriter(text))
+                    .setErr(new PrintWriter(text))
+                    .execute(words.toArray(String[]::new));
+            assertThat(exitCode).as("%s: %s", line, text).isZero();
+            return text.toString();
         }
         var server = Main.commandLine().parseArgs(words.toArray(String[]::new)).subcommand();
         Map<String, String> flags = new HashMap<>(server.matchedOptionValue("--set", Map.<String, String>of()));

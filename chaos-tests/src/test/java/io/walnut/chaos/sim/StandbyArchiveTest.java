@@ -1,4 +1,4 @@
-package io.walnut.chaos.process;
+package io.walnut.chaos.sim;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -107,7 +107,9 @@ class StandbyArchiveTest {
         }
         regions.stop(from);
         regions.stop(to);
-        regions.run("walnut takeover --config walnut.yaml # on " + to);
+        assertThat(regions.run("walnut takeover --config walnut.yaml # on " + to))
+                .containsPattern("archived records are in [1-9] pack")
+                .contains(store.toString());
     }
 
     private void appendAndArchive(String machine) throws Exception {
