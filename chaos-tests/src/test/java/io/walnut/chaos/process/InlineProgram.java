@@ -27,7 +27,8 @@ final class InlineProgram {
                 null,
                 false);
         int code = WalnutCli.commandLineFor(terminal, arguments.toArray(String[]::new))
-                .setOut(new PrintWriter(out, true, UTF_8)).setErr(new PrintWriter(err, true, UTF_8))
+                .setOut(new PrintWriter(out, true, UTF_8))
+                .setErr(new PrintWriter(err, true, UTF_8))
                 .execute(arguments.toArray(String[]::new));
         return new Program.Ended(
                 "walnut %.200s".formatted(String.join(" ", arguments)), code, out.toString(UTF_8), err.toString(UTF_8));

@@ -1,14 +1,13 @@
 package io.walnut.chaos.process;
 
-import java.util.Objects;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
 import io.walnut.cli.local.LocalCluster;
+import io.walnut.client.DeadLetter;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogReader;
-import io.walnut.client.DeadLetter;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.net.FreePorts;
@@ -25,6 +24,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.Callable;
@@ -100,22 +100,30 @@ class OrderServiceTest {
             assertThat(send("PUT", "/orders/1", "1").statusCode()).isEqualTo(200);
             assertThat(send("PUT", "/orders/1", "2").statusCode()).isEqualTo(409);
             assertThat(send("PUT", "/orders/1", "much").statusCode()).isEqualTo(400);
-            order(); assertEachOrderOnce(cluster); assertABadOrderIsSetAside(cluster); } }
+            order();
+            assertEachOrderOnce(cluster);
+            assertABadOrderIsSetAside(cluster);
+        }
+    }
 
-private void assertABadOrderIsSetAside(LocalCluster cluster) throws Exception {
-try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
-byte[] id = "0".getBytes(UTF_8);
-long offset = walnut.append("orders/0", Record.of(id, "much".getBytes(UTF_8)), Record.of(id, id)).firstOffset();
-String totals = "orders=" + (orders.get() + 1) + " ";
-Await.until("the order after the bad one", PATIENCE, () -> send("GET", "/totals", "").body().startsWith(totals));
-try (LogReader letters = walnut.read("bad-orders", 0)) {
-DeadLetter letter = DeadLetter.of(Objects.requireNonNull(letters.next()));
-assertThat(letter.offset()).isEqualTo(offset);
-assertThat(letter.error()).contains("NumberFormatException", "much");
-assertThat(letters.next()).isNull();
-}
-}
-}
+    private void assertABadOrderIsSetAside(LocalCluster cluster) throws Exception {
+        try (Walnut walnut = Walnut.connect(cluster.endpoints())) {
+            byte[] id = "0".getBytes(UTF_8);
+            long offset = walnut.append("orders/0", Record.of(id, "much".getBytes(UTF_8)), Record.of(id, id))
+                    .firstOffset();
+            String totals = "orders=" + (orders.get() + 1) + " ";
+            Await.until(
+                    "the order after the bad one",
+                    PATIENCE,
+                    () -> send("GET", "/totals", "").body().startsWith(totals));
+            try (LogReader letters = walnut.read("bad-orders", 0)) {
+                DeadLetter letter = DeadLetter.of(Objects.requireNonNull(letters.next()));
+                assertThat(letter.offset()).isEqualTo(offset);
+                assertThat(letter.error()).contains("NumberFormatException", "much");
+                assertThat(letters.next()).isNull();
+            }
+        }
+    }
 
     @Test
     @Tag("slow")

@@ -104,7 +104,8 @@ class StarterTest {
             walnut.append("bills", RECORD);
             runner.withUserConfiguration(Billing.class).run(context -> {
                 assertThat(context).hasSingleBean(Worker.class);
-                await().atMost(LIMIT).until(() -> walnut.cursor("bills", "billing").orElse(0) == 1);
+                await().atMost(LIMIT)
+                        .until(() -> walnut.cursor("bills", "billing").orElse(0) == 1);
             });
             assertThat(walnut.describe("bad-bills").endOffset()).isOne();
             assertThat(walnut.cursors("bills").get(0).leaseOwner()).isNull();

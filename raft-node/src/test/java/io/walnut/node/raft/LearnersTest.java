@@ -1,15 +1,15 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.storage.WalRaftLog;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
-import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.members.Member;
+import io.walnut.node.raft.members.MembershipChanges;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
+import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import java.io.IOException;
@@ -91,33 +91,37 @@ class LearnersTest {
         }
     }
 
-    @Test void theLeaderKeepsTheEntriesThatAnAbsentStandbyLacks() throws Exception {
-try (LoopbackCluster cluster = start(2)) {
-RaftGroupNode leader = cluster.node(cluster.awaitLeader());
-String id = cluster.aFollower();
-String address = cluster.node(id).division().getPeer().getAddress();
-Member standby = new Member(id, address, "", Member.State.STANDBY, "", true);
-assertThatThrownBy(() -> changes(cluster).add(standby)).hasMessageContaining("is a voter");
-change(cluster.node(id), 1, () -> changes(cluster).drain(id));
-assertThat(changes(cluster).add(standby)).contains(standby);
-assertThatThrownBy(() -> changes(cluster).drain(id)).hasMessageContaining("is a standby");
-cluster.submit("received");
-cluster.awaitEqual();
+    @Test
+    void theLeaderKeepsTheEntriesThatAnAbsentStandbyLacks() throws Exception {
+        try (LoopbackCluster cluster = start(2)) {
+            RaftGroupNode leader = cluster.node(cluster.awaitLeader());
+            String id = cluster.aFollower();
+            String address = cluster.node(id).division().getPeer().getAddress();
+            Member standby = new Member(id, address, "", Member.State.STANDBY, "", true);
+            assertThatThrownBy(() -> changes(cluster).add(standby)).hasMessageContaining("is a voter");
+            change(cluster.node(id), 1, () -> changes(cluster).drain(id));
+            assertThat(changes(cluster).add(standby)).contains(standby);
+            assertThatThrownBy(() -> changes(cluster).drain(id)).hasMessageContaining("is a standby");
+            cluster.submit("received");
+            cluster.awaitEqual();
 
-cluster.stop(id);
-cluster.submit("missed");
-cluster.submit("missed too");
-await("a lag", () -> leader.progress().lags().getFirst().time().toSeconds() >= 1);
-((WalRaftLog) leader.division().getRaftLog()).purgeAllBefore(leader.takeSnapshot());
+            cluster.stop(id);
+            cluster.submit("missed");
+            cluster.submit("missed too");
+            await("a lag", () -> leader.progress().lags().getFirst().time().toSeconds() >= 1);
+            ((WalRaftLog) leader.division().getRaftLog()).purgeAllBefore(leader.takeSnapshot());
 
-assertThat(leader.status().firstIndex()).isPositive().isLessThanOrEqualTo(leader.progress().lags().getFirst().index() + 1);
-cluster.start(id);
-cluster.awaitEqual();
-await("no lag", () -> leader.progress().lags().getFirst().time().isZero());
-change(leader, 2, () -> changes(cluster).promote(id));
-}}
+            assertThat(leader.status().firstIndex())
+                    .isPositive()
+                    .isLessThanOrEqualTo(leader.progress().lags().getFirst().index() + 1);
+            cluster.start(id);
+            cluster.awaitEqual();
+            await("no lag", () -> leader.progress().lags().getFirst().time().isZero());
+            change(leader, 2, () -> changes(cluster).promote(id));
+        }
+    }
 
-@Test
+    @Test
     void aLearnerThatMissedItsPromotionStillVotes() throws Exception {
         try (LoopbackCluster cluster = start(2)) {
             String leader = cluster.awaitLeader();

@@ -199,7 +199,11 @@ final class NaiveLogs {
                     Command.InitTransactions _,
                     Command.JoinTransaction _,
                     Command.EndTransaction _,
-                    Command.Archive _, Command.SweepPacks _, Command.AdoptPacks _, Command.SkipOffsets _, Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
+                    Command.Archive _,
+                    Command.SweepPacks _,
+                    Command.AdoptPacks _,
+                    Command.SkipOffsets _,
+                    Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
             case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
                 expire(
@@ -260,9 +264,14 @@ final class NaiveLogs {
     }
 
     private Result configure(Command.Configure command) {
-if (command.create() && conflicts(LogPolicy.NONE.with(command.changes()))) { return rejected(Reason.SETTINGS_CONFLICT, null, 0); }
-if (!command.create() && change(command.name(), command.logId(), _ -> {}) instanceof Result.Done(LogInfo log)
- && conflicts(Objects.requireNonNull(byId(log.id())).policy.with(command.changes()))) { return rejected(Reason.SETTINGS_CONFLICT, null, 0); }
+        if (command.create() && conflicts(LogPolicy.NONE.with(command.changes()))) {
+            return rejected(Reason.SETTINGS_CONFLICT, null, 0);
+        }
+        if (!command.create()
+                && change(command.name(), command.logId(), _ -> {}) instanceof Result.Done(LogInfo log)
+                && conflicts(Objects.requireNonNull(byId(log.id())).policy.with(command.changes()))) {
+            return rejected(Reason.SETTINGS_CONFLICT, null, 0);
+        }
         if (command.create()
                 && create(command.timestampMs(), command.name(), LogSettings.KEEP_ALL)
                         instanceof Result.Rejected refusal) {
@@ -274,9 +283,11 @@ if (!command.create() && change(command.name(), command.logId(), _ -> {}) instan
         });
     }
 
-    private static boolean conflicts(LogPolicy policy) { return policy.compactByKey() && policy.keepLocalMs() + policy.keepLocalBytes() > 0; }
+    private static boolean conflicts(LogPolicy policy) {
+        return policy.compactByKey() && policy.keepLocalMs() + policy.keepLocalBytes() > 0;
+    }
 
-private static Result compact(@Nullable Log log, long keepDeletesMs, OffsetRanges ranges) {
+    private static Result compact(@Nullable Log log, long keepDeletesMs, OffsetRanges ranges) {
         if (log == null || !log.policy.compactByKey() || log.policy.keepDeletesMs() != keepDeletesMs) {
             return rejected(log == null ? Reason.LOG_NOT_FOUND : Reason.MALFORMED, null, 0);
         }

@@ -80,7 +80,8 @@ class GroupLeaderTest {
     @AfterEach
     void stop() throws Exception {
         leader.close();
-        replica.close(); group.close();
+        replica.close();
+        group.close();
     }
 
     /** A log of three batches of one record. */

@@ -38,7 +38,8 @@ class StandbyLimitsTest {
         }
         NodeConfig config = config(0, ports, "always");
         try (RaftGroupNode voter = start(config);
-                GroupLeader leader = new GroupLeader(voter, new GroupReplica(voter, "n0", directory.resolve("keys")), config, new NodeMetrics());
+                GroupLeader leader = new GroupLeader(
+                        voter, new GroupReplica(voter, "n0", directory.resolve("keys")), config, new NodeMetrics());
                 CapacityWatch _ = new CapacityWatch(voter, leader, config)) {
             await("a leader", voter::isReadyLeader);
             try (RaftGroupNode other = start(config(1, ports, "always"))) {

@@ -1,11 +1,11 @@
 package io.walnut.node.kafka.wire;
 
-import io.walnut.node.net.MemoryBudget;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.walnut.node.config.BrokerIds;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.net.ConnectionGate;
+import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.net.PortThreads;
 import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.security.AccessControl;
