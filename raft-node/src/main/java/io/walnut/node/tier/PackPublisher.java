@@ -14,6 +14,7 @@ import java.util.concurrent.CompletionException;
 /** Names, uploads, verifies and commits packs. For one thread, because committing a pack bars all earlier names. */
 final class PackPublisher {
     private static final int MAX_EXTENTS = 4096;
+    private static final int MAX_PROBES = 16;
 
     private final TierMember member;
     private final PackStore store;
@@ -47,7 +48,14 @@ final class PackPublisher {
                 member.commit(new Command.SweepPacks(round.nowMs(), Long.MAX_VALUE, nextId(round)));
                 lastCommitFailed = false;
             }
-            store.requireSharedBy(round.history(), member.votersInDirectory());
+            List<String> voters = member.votersInDirectory();
+            store.requireSharedBy(round.history(), voters);
+            if (voters.size() == 1) { // no other member shows that this is the right directory
+                store.requireOneOf(member.index().archive().neededPacks().reversed().stream()
+                        .filter(pack -> pack.history().equals(round.history()))
+                        .limit(MAX_PROBES)
+                        .toList());
+            }
             PackWriter.Encoded encoded = PackWriter.encode(nextId(round), round.history(), extents);
             store.put(encoded.command().pack(), encoded.bytes());
             verifyOrDelete(encoded.command().pack());

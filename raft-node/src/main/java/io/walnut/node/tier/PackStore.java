@@ -1,5 +1,6 @@
 package io.walnut.node.tier;
 
+import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.DamagedPackException;
@@ -81,6 +82,24 @@ final class PackStore implements AutoCloseable {
                 throw new IOException(store + " has no file from " + String.join(", ", absent)
                         + "; expected a directory that all members share. Check tier.location and its mount on each");
             }
+        }
+    }
+
+    /** Throws if all of these packs are missing, as they are from the empty mount point of a volume. */
+    void requireOneOf(List<Pack> packs) throws IOException {
+        for (Pack pack : packs) {
+            try (Closeable _ = request()) {
+                store.requireExists();
+                byte[] _ = store.get(pack.name(), 0, 1);
+                return;
+            } catch (MissingObjectException e) {
+                // A single lost pack must not stop archiving.
+            }
+        }
+        if (!packs.isEmpty()) {
+            throw new IOException(store + " lacks the earlier packs, such as "
+                    + packs.getFirst().name()
+                    + "; check that its volume is mounted. If they are lost, trim the logs past them");
         }
     }
 

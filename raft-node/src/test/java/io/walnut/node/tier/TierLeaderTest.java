@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -291,5 +292,21 @@ class TierLeaderTest {
                         + "%016x%016x%016x%016x%016x%016x%016x".formatted(2, 3, 1, 5, 5, 4, 5) + block);
         assertThat(PackWriter.encode(new PackId(1, 1), "h", List.of(extent)).bytes())
                 .isEqualTo(ByteBuffer.wrap(expected));
+    }
+
+    @Test
+    void aSingleMemberDoesNotArchiveIntoAnEmptyMountPoint() {
+        sim.voters = List.of("n1");
+        sim.append(2, a);
+        leader.archiveAll();
+        var volume = Map.copyOf(sim.objects);
+        sim.objects.clear();
+        sim.append(2, b);
+        leader.archiveAll();
+        assertThat(sim.objects).isEmpty();
+        assertThat(leader.problems.isUnavailable()).isTrue();
+        sim.objects.putAll(volume);
+        leader.archiveAll();
+        assertThat(sim.wal).isEmpty();
     }
 }
