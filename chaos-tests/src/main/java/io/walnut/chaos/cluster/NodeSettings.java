@@ -1,6 +1,8 @@
 package io.walnut.chaos.cluster;
 
 import io.walnut.cli.local.LocalCluster;
+import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.SplittableRandom;
 
@@ -33,6 +35,14 @@ public final class NodeSettings {
      */
     public static String heapBatches(long seed) {
         return Integer.toString(10 << new SplittableRandom(seed).nextInt(5));
+    }
+
+    /** Returns the environment variables that give a node these settings. */
+    public static Map<String, String> asVariables(Map<String, String> settings) {
+        Map<String, String> variables = new HashMap<>();
+        settings.forEach((key, value) ->
+                variables.put("WALNUT_" + key.toUpperCase(Locale.ROOT).replaceAll("[.-]", "_"), value));
+        return variables;
     }
 
     /** Returns only those settings that older versions know, too. They refuse to start with others. */

@@ -3,18 +3,25 @@ package io.walnut.chaos.cluster;
 import io.walnut.node.net.FreePorts;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.URI;
+import java.net.URLConnection;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** A real S3 server on loopback, with the empty bucket {@value #BUCKET}: SeaweedFS in a process of its own. */
@@ -44,7 +51,16 @@ public final class SeaweedFs implements AutoCloseable {
 
     /** Starts a server with its data in a new directory, and waits until it accepts writes. */
     public static SeaweedFs start(Path directory) throws IOException, InterruptedException {
-        SeaweedFs server = new SeaweedFs(Files.createDirectories(directory).toAbsolutePath());
+        return launch(directory, "");
+    }
+
+    /** Like {@link #start}, but objects can be listed and downloaded without a signature. */
+    public static SeaweedFs startWithPublicReads(Path directory) throws IOException, InterruptedException {
+        return launch(directory, ", {\"name\": \"anonymous\", \"actions\": [\"Read\", \"List\"]}");
+    }
+
+    private static SeaweedFs launch(Path directory, String moreIdentities) throws IOException, InterruptedException {
+        SeaweedFs server = new SeaweedFs(Files.createDirectories(directory).toAbsolutePath(), moreIdentities);
         try {
             server.createBucket();
             return server;
@@ -54,14 +70,14 @@ public final class SeaweedFs implements AutoCloseable {
         }
     }
 
-    private SeaweedFs(Path directory) throws IOException {
+    private SeaweedFs(Path directory, String moreIdentities) throws IOException {
         this.directory = directory;
         this.ports = FreePorts.onLoopback(2 * SERVICES.size());
         Files.writeString(directory.resolve("access-key"), ACCESS_KEY);
         Files.writeString(directory.resolve("secret-key"), secretKey);
         Files.writeString(directory.resolve("s3.json"), """
-            {"identities": [{"name": "walnut", "credentials": [{"accessKey": "%s", "secretKey": "%s"}], "actions": ["Admin"]}]}
-            """.formatted(ACCESS_KEY, secretKey));
+            {"identities": [{"name": "walnut", "credentials": [{"accessKey": "%s", "secretKey": "%s"}], "actions": ["Admin"]}%s]}
+            """.formatted(ACCESS_KEY, secretKey, moreIdentities));
         List<String> command = new ArrayList<>(List.of(
                 program().orElseThrow(() -> new IOException(MISSING)).toString(),
                 "-logtostderr",
@@ -118,6 +134,28 @@ public final class SeaweedFs implements AutoCloseable {
         } catch (IOException e) {
             return false;
         }
+    }
+
+    /** Returns the sizes of all objects by their paths, which begin with the bucket. Needs {@link #startWithPublicReads}. */
+    public NavigableMap<String, Long> objects() throws IOException {
+        Pattern object = Pattern.compile("<Key>([^<]*[^/])</Key>.*?<Size>(\\d+)</Size>");
+        NavigableMap<String, Long> sizes = new TreeMap<>();
+        String after = "";
+        String page;
+        do {
+            URLConnection list = URI.create(endpoint() + "/" + BUCKET + "?list-type=2&start-after=" + after)
+                    .toURL()
+                    .openConnection();
+            list.setReadTimeout((int) START_LIMIT.toMillis());
+            try (InputStream in = list.getInputStream()) {
+                page = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+            }
+            for (Matcher found = object.matcher(page); found.find(); ) {
+                after = found.group(1);
+                sizes.put("/" + BUCKET + "/" + after, Long.valueOf(found.group(2)));
+            }
+        } while (page.contains("<IsTruncated>true"));
+        return sizes;
     }
 
     public int port() {

@@ -52,7 +52,9 @@ public enum FaultClass {
     CONNECTIONS("a node is flooded with connections"),
     MALFORMED("a node receives bytes that are not a request"),
     REFUSED_CLIENTS("clients connect that are not allowed to"),
-    TERMINATION("a process is stopped in the middle of its work");
+    TERMINATION("a process is stopped in the middle of its work"),
+    OBJECT_STORE("the object store is slow, fails, or answers wrongly"),
+    ARCHIVING_LEADER("the leader is killed or deposed between two steps of archiving");
 
     private final String text;
 

@@ -9,6 +9,7 @@ import io.walnut.chaos.fault.disk.LyingDiskFault;
 import io.walnut.chaos.fault.disk.RewriteFault;
 import io.walnut.chaos.fault.disk.SystemCallFault;
 import io.walnut.chaos.fault.disk.TornWriteFault;
+import io.walnut.chaos.fault.store.ArchiveFault;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -46,7 +47,8 @@ public final class Faults {
                         TrafficFault.all(),
                         ClockFault.all(),
                         MembershipFault.all(),
-                        UpgradeFault.all())
+                        UpgradeFault.all(),
+                        ArchiveFault.all())
                 .flatMap(List::stream)
                 .toList();
     }

@@ -2,6 +2,7 @@ package io.walnut.chaos.run;
 
 import io.walnut.chaos.check.HistoryJudge;
 import io.walnut.chaos.check.HistoryVerdict;
+import io.walnut.chaos.cluster.ArchiveStore;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.cluster.ThreadDumps;
 import io.walnut.chaos.fault.Fault;
@@ -91,7 +92,7 @@ public final class ChaosRun {
      * @param skipped names of the faults that are not possible on this kind of cluster
      * @param absent those of the requested names of which no fault was injected
      * @param damages damage to files that nodes have reported and no fault explains
-     * @param exceededBounds promises of a fault that were not kept, a sentence each
+     * @param exceededBounds promises about a fault or about the object store that were not kept, a sentence each
      * @param outages how long each fault kept clients from appending
      * @param brokenOff why the run ended early; empty if it did not
      */
@@ -163,6 +164,7 @@ public final class ChaosRun {
     private final Settings settings;
     private final Path directory;
     private final Duration progressTimeout;
+    private final @Nullable ArchiveCheck archive;
     private List<String> logs;
     private volatile Phase phase = Phase.STARTING;
     private volatile boolean stopped;
@@ -182,6 +184,9 @@ public final class ChaosRun {
         this.progressTimeout = progressTimeout;
         this.cluster = cluster;
         this.settings = settings;
+        this.archive = cluster.ability(ArchiveStore.class)
+                .map(store -> new ArchiveCheck(cluster, store))
+                .orElse(null);
         this.directory = directory;
         this.logs =
                 IntStream.range(0, settings.logs).mapToObj("log-%d"::formatted).toList();
@@ -248,8 +253,18 @@ public final class ChaosRun {
         if (settings.hold != null) {
             exceededBounds.addAll(RecoveryBoundCheck.broken(faults, liveness.outages()));
         }
+        HistoryVerdict verdict = HistoryJudge.judge(file);
+        if (archive != null) {
+            // After any other failure, the data is kept for inspection.
+            if (brokenOff.isEmpty() && !verdict.broken() && archive.findings().isEmpty()) {
+                try (Walnut walnut = client(LAST_DEADLINE)) {
+                    archive.deleteAll(walnut, logs);
+                }
+            }
+            exceededBounds.addAll(archive.findings());
+        }
         return new Result(
-                HistoryJudge.judge(file),
+                verdict,
                 records.operations(),
                 records.acknowledged(),
                 injector.injected(),
@@ -297,6 +312,9 @@ public final class ChaosRun {
     private String underFaults(Recorder records, Nemesis injector, FaultFile faultFile) throws Exception {
         try (Walnut walnut = client(LAST_DEADLINE)) {
             logs = settings.workload.createLogs(walnut, cluster.nodes(), records, logs);
+            if (archive != null) {
+                archive.archive(walnut, logs);
+            }
         }
         phase = Phase.RUNNING;
         Clients.Settings workload = new Clients.Settings(
@@ -356,6 +374,9 @@ public final class ChaosRun {
         try (Walnut walnut = client(LAST_DEADLINE)) {
             awaitQuiet(walnut);
             settings.workload.finish(walnut, cluster.nodes(), records);
+            if (archive != null) {
+                archive.compare();
+            }
             FinalReader reads = new FinalReader(walnut, records, LAST_DEADLINE);
             for (String log : logs) {
                 for (Cluster.Node node : cluster.nodes()) {

@@ -4,6 +4,7 @@ import io.walnut.chaos.cluster.ClusterBackend;
 import io.walnut.chaos.cluster.ContainerCluster;
 import io.walnut.chaos.cluster.NamespaceCluster;
 import io.walnut.chaos.cluster.ProcessCluster;
+import io.walnut.chaos.cluster.TieredCluster;
 import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.chaos.sim.InProcessCluster;
 import java.util.List;
@@ -15,7 +16,8 @@ public final class ClusterBackends {
             new NamespaceCluster.Kind(),
             new ContainerCluster.Kind(),
             new InProcessCluster.Kind(),
-            new UpgradeCluster.Kind());
+            new UpgradeCluster.Kind(),
+            new TieredCluster.Kind());
 
     private ClusterBackends() {}
 

@@ -9,7 +9,10 @@ public final class Workloads {
     private static final List<Workload> SINGLE =
             List.of(new AppendReadWorkload(), new TailWorkload(), new PipelineWorkload(), new TrimWorkload());
     private static final List<Workload> ALL = Stream.of(
-                    SINGLE, List.of(new MixedWorkload(SINGLE)), ServiceWorkload.all(), List.of(new KafkaWorkload()))
+                    SINGLE,
+                    List.of(new MixedWorkload(SINGLE)),
+                    ServiceWorkload.all(),
+                    List.of(new KafkaWorkload(), new CatchUpWorkload()))
             .<Workload>flatMap(List::stream)
             .toList();
 
