@@ -10,6 +10,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Passes the records of a {@link LeasedLog} to the handler, and stores the results. It halves batches and writes dead letters; any other
@@ -17,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * Used only by the thread that processes the log.
  */
 final class BatchProcessor {
+    private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+
     /** A limit that has been halved doubles after this many commits, so that few calls of the handler are wasted. */
     private static final int COMMITS_BEFORE_GROWTH = 16;
 
@@ -173,6 +177,12 @@ final class BatchProcessor {
             letter = letter.incomplete();
             store(letter, record, policy.log());
         }
+        LOG.warn(
+                "group={} log={} offset={}: moved the record to the dead-letter log {}",
+                letter.group(),
+                letter.log(),
+                letter.offset(),
+                policy.log().name());
         options.listener().deadLettered(letter);
     }
 

@@ -25,7 +25,8 @@ import java.util.regex.Pattern;
  */
 record RestRequest(RestRoute route, String log, Map<String, String> arguments) {
     /** A client that sends one of these relies on it, so it must not be ignored. */
-    private static final Pattern CONDITION = Pattern.compile("(x-)?walnut-.*|if-match|if-none-match");
+    private static final Pattern CONDITION =
+            Pattern.compile("(x-)?walnut-.*|if-match|if-none-match|x-idempotency[-_]key|idempotency_key");
 
     /** Refuses unknown parameters and conditions, so that a misspelt one does not go unnoticed. */
     static RestRequest of(RestRoute route, RequestTarget target, RestExchange exchange) throws ProblemException {

@@ -100,7 +100,9 @@ final class LogLookup {
         String partition = name + "/0";
         return call.may(ServiceOperation.DESCRIBE, partition)
                         && replica.find(partition).isPresent()
-                ? ServiceException.of(missing.code(), missing.getMessage() + " (did you mean '" + partition + "'?)")
+                ? ServiceException.of(
+                        missing.code(),
+                        missing.getMessage() + " (it has partitions, such as '" + partition + "'; name the right one)")
                 : missing;
     }
 

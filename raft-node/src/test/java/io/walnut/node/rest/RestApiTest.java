@@ -126,6 +126,7 @@ class RestApiTest {
                 .isEqualTo(3);
         api.post(log, "x", "Walnut-Expect-Offset", "2").expect(400);
         api.post(log, "x", "If-Match", "2").expect(400);
+        api.post(log, "x", "X-Idempotency-Key", "a").expect(400);
         api.post(log, "x", "Idempotency-Key", "").expect(400);
         api.post(log, "x", "Content-Encoding", "gzip").expect(415);
         api.post(log + "?format=jsonl", "1\n{").expect(400);

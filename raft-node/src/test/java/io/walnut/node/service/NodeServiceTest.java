@@ -156,7 +156,8 @@ class NodeServiceTest {
         ThrowingCallable find = () -> service.logs().find(owner, "own/topic", Consistency.LOCAL);
         assertThatThrownBy(find).hasMessage(missing);
         var _ = service.logs().create(owner, "own/topic/0", Map.of(), false);
-        assertFails(Code.LOG_NOT_FOUND, missing + " (did you mean 'own/topic/0'?)", find);
+        assertFails(
+                Code.LOG_NOT_FOUND, missing + " (it has partitions, such as 'own/topic/0'; name the right one)", find);
         CallContext narrow = callBy("narrow", OptionalLong.empty());
         assertThatThrownBy(() -> service.logs().find(narrow, "own/topic", Consistency.LOCAL))
                 .hasMessage(missing);
