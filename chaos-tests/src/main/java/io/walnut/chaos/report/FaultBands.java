@@ -40,7 +40,8 @@ final class FaultBands {
     /** Returns the CSS class that gives a fault its colour. */
     static String family(FaultClass faultClass) {
         return switch (faultClass) {
-            case KILL_ONE, KILL_LEADER_STORM, ARCHIVING_LEADER, KILL_MAJORITY, ROLLING_RESTART, TERMINATION, UPGRADE -> "process";
+            case KILL_ONE, KILL_LEADER_STORM, ARCHIVING_LEADER, KILL_MAJORITY, ROLLING_RESTART, TERMINATION, UPGRADE ->
+                "process";
             case PAUSE, CLOCK_JUMP, CLOCK_SKEW -> "time";
             case PARTITION,
                     PARTITION_LEADER,
@@ -55,7 +56,8 @@ final class FaultBands {
                     RESET -> "network";
             case DISK_FULL,
                     WRITE_ERROR,
-                    READ_ERROR, OBJECT_STORE,
+                    READ_ERROR,
+                    OBJECT_STORE,
                     SYNC_ERROR,
                     SLOW_DISK,
                     HUNG_DISK,
