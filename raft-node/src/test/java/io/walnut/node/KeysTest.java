@@ -193,6 +193,10 @@ class KeysTest {
         assertThatThrownBy(() -> walnut.appendAll(List.of(
                         LogAppend.to("plain", record).onlyIf(idempotencyKey("k")), LogAppend.to("other", record))))
                 .hasMessageContaining("give each of them the key");
+        assertThatThrownBy(() -> LogAppend.to("plain", record)
+                        .onlyIf(keyAbsent(bytes("k")))
+                        .onlyIf(idempotencyKey("k")))
+                .hasMessageContaining("combine them");
         assertThat(walnut.describe("plain").endOffset()).isZero();
     }
 }

@@ -354,7 +354,7 @@ public abstract sealed class ServiceException extends Exception {
             case OFFSET_MISMATCH -> "; read what has been appended since, and try again";
             case SERIES_CHANGED, STALE_LOOKUP, TOO_MANY_KEYS -> "; try again";
             case KEY_MISMATCH -> "; get the key, and try again";
-            case IDEMPOTENCY_CONFLICT -> "; repeat the first request unchanged, or use a new key";
+            case IDEMPOTENCY_CONFLICT -> "; that request has been applied, so use a new key only for a new request";
             case UNKNOWN_TRANSACTION -> "; start a new producer";
             case CURSOR_MOVED -> "; continue from where it is";
             case CURSOR_LEASED -> "; try again when the lease is over, or let its owner end it";
