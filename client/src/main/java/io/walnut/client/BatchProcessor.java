@@ -187,7 +187,14 @@ final class BatchProcessor {
     }
 
     private void store(DeadLetter letter, StoredRecord record, PartitionedLog log) {
-        commit(log.split(List.of(letter.toRecord(record.record()))), record.offset() + 1);
+        List<LogAppend> appends = log.split(List.of(letter.toRecord(record.record())));
+        String name = appends.get(0).log();
+        if (walnut.details(name).settings().compactByKey()) {
+            throw new IllegalStateException(
+                    "the dead-letter log '" + name
+                            + "' is compacted by key, which would remove dead letters; turn that setting off, or choose another log");
+        }
+        commit(appends, record.offset() + 1);
     }
 
     private void commit(List<LogAppend> results, long next) {

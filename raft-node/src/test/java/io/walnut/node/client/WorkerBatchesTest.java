@@ -198,6 +198,16 @@ class WorkerBatchesTest extends WithNode {
     }
 
     @Test
+    void aCompactedLogGetsNoDeadLetter() throws Exception {
+        input("a");
+        walnut.createLog(dead, LogSettings.KEEP_ALL.withCompactByKey(true));
+        assertHeldUp(
+                withDeadLetters(1),
+                each(record -> LogAppend.to("no name", record.record())),
+                IllegalStateException.class);
+    }
+
+    @Test
     void aMissingLogForResultsMakesNoDeadLetter() throws Exception {
         input("a");
         assertHeldUp(
