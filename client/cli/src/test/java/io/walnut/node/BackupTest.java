@@ -77,7 +77,7 @@ class BackupTest {
         return exitCode == 0 ? out : out + err;
     }
 
-    private static String run(int exitCode, StringWriter err, Object[] arguments) {
+    static String run(int exitCode, StringWriter err, Object[] arguments) {
         var out = new ByteArrayOutputStream();
         Terminal terminal = new Terminal(
                 null, out, System.err, false, (endpoints, _) -> Walnut.builder().endpoints(endpoints), null, false);
@@ -543,6 +543,7 @@ class BackupTest {
         run(0, "backup", "create", backups, at, key);
         JsonNode staged = json("key-file", "rotate", keys, "--stage").get(1);
         assertThat(staged.get("primary").asBoolean()).isFalse();
+        assertThat(run(2, "key-file", "use", keys, "1")).contains("has no key '1'", firstKey);
         run(0, "key-file", "use", keys, staged.get("id").asText());
         walnut.append("orders", record("b"));
         run(0, "backup", "create", backups, at, key);

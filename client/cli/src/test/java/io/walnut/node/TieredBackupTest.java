@@ -16,6 +16,7 @@ import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.objects.ObjectStores;
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -149,6 +150,24 @@ class TieredBackupTest {
             assertThat(content(client, "again")).isEqualTo(records);
             assertThat(filesIn(tier.resolve("packs"))).containsExactly(own);
         }
+    }
+
+    @Test
+    void aPlaintextBackupOfAnEncryptedArchiveWarns() throws Exception {
+        start("1h");
+        assertThat(warningsOfBackup(backups)).contains("this backup is plaintext", "--key-file");
+        assertThat(warningsOfBackup(directory.resolve("encrypted"), "--key-file", directory.resolve("keys.json")))
+                .isEmpty();
+    }
+
+    private String warningsOfBackup(Object... arguments) {
+        var err = new StringWriter();
+        run(
+                0,
+                err,
+                Stream.concat(Stream.of("backup", "create", "--endpoints", source.endpoints()), Stream.of(arguments))
+                        .toArray());
+        return err.toString();
     }
 
     @Test

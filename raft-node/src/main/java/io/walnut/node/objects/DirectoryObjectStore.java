@@ -14,6 +14,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /** Stores each object as a file that only its owner can read. A crash may leave a file {@code NAME.DIGITS.tmp}. */
@@ -62,21 +63,35 @@ public record DirectoryObjectStore(Path root) implements ObjectStore {
         }
     }
 
+    /** Also returns empty if the directory is missing, as it is before the first backup. */
+    @Override
+    public Optional<byte[]> get(String name) throws IOException {
+        return read(name, 0, MAX_BYTES);
+    }
+
     @Override
     public byte[] get(String name, long offset, int length) throws IOException {
         ObjectArguments.checkRange(offset, length);
+        Optional<byte[]> bytes = read(name, offset, length);
+        if (bytes.isEmpty()) {
+            requireExists(); // a volume that is not mounted is an outage, and says nothing about the object
+        }
+        return bytes.orElseThrow(() -> new MissingObjectException(this, name));
+    }
+
+    private Optional<byte[]> read(String name, long offset, int length) throws IOException {
         try (FileChannel file = FileChannel.open(path(name))) {
             byte[] bytes = new byte[Math.clamp(file.size() - offset, 0, length)];
             for (int at = 0; at < bytes.length; ) {
                 int read = file.read(ByteBuffer.wrap(bytes, at, Math.min(STEP_BYTES, bytes.length - at)), offset + at);
                 if (read < 0) {
-                    return Arrays.copyOf(bytes, at);
+                    return Optional.of(Arrays.copyOf(bytes, at));
                 }
                 at += read;
             }
-            return bytes;
+            return Optional.of(bytes);
         } catch (NoSuchFileException e) {
-            throw new MissingObjectException(this, name);
+            return Optional.empty();
         }
     }
 

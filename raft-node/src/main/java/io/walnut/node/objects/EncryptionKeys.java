@@ -105,7 +105,7 @@ public final class EncryptionKeys {
                 return write(file, changed);
             }
         }
-        throw new IOException(file + " has no key '" + id + "'; expected one of " + ids());
+        throw new IllegalArgumentException(file + " has no key '" + id + "'; expected one of " + ids());
     }
 
     private static KeysetHandle.Builder.Entry newKey() {

@@ -139,7 +139,15 @@ public final class BackupCommand implements Runnable {
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
             try (Walnut walnut = client.connect(terminal);
                     BackupRun run = new BackupRun(archive, full)) {
-                Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, run::store);
+                Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, snapshot -> {
+                    if (snapshot.nodeEncryptsArchive() && options.keyFile == null) {
+                        spec.commandLine()
+                                .getErr()
+                                .println(
+                                        "walnut: warning: the cluster encrypts its archive, but this backup is plaintext; to encrypt it, use --key-file and a new location");
+                    }
+                    return run.store(snapshot);
+                });
                 if (lockFor != null) {
                     run.lock(
                             backup,

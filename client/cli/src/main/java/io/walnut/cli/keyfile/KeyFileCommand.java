@@ -17,6 +17,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ParentCommand;
 import picocli.CommandLine.Spec;
@@ -109,9 +110,16 @@ public final class KeyFileCommand implements Runnable {
         @Parameters(index = "1", paramLabel = "ID", description = "The id of a key in the file.")
         String id;
 
+        @Spec
+        CommandSpec spec;
+
         @Override
         EncryptionKeys run() throws IOException {
-            return EncryptionKeys.read(file).use(id);
+            try {
+                return EncryptionKeys.read(file).use(id);
+            } catch (IllegalArgumentException e) {
+                throw new ParameterException(spec.commandLine(), String.valueOf(e.getMessage()), e);
+            }
         }
     }
 

@@ -32,6 +32,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Nodes with a Kafka port in this process, numbered from 1. The caller closes the Kafka clients that it gets. */
 public final class KafkaCluster implements AutoCloseable {
+    private static final List<String> PORT_KINDS = List.of("client", "peer", "http", "kafka", "rest");
+
     private final Path directory;
     private final int size;
     private final Map<String, String> settings;
@@ -44,7 +46,7 @@ public final class KafkaCluster implements AutoCloseable {
         this.directory = directory;
         this.size = size;
         this.settings = settings;
-        this.ports = FreePorts.onLoopback(4 * size);
+        this.ports = FreePorts.onLoopback(PORT_KINDS.size() * size);
         for (int n = 1; n <= size; n++) {
             start(n);
         }
@@ -62,7 +64,7 @@ public final class KafkaCluster implements AutoCloseable {
         keys.put("node.bind-host", "127.0.0.1");
         keys.put("cluster.id", "kafka-test");
         keys.put("cluster.peers", each(i -> "n%d=127.0.0.1:%d:%d".formatted(i, port(i, "peer"), port(i, "client"))));
-        List.of("client", "http", "kafka").forEach(kind -> keys.put(kind + ".port", "" + port(n, kind)));
+        List.of("client", "http", "kafka", "rest").forEach(kind -> keys.put(kind + ".port", "" + port(n, kind)));
         keys.put("wal.segment-size", "16MiB");
         keys.put("raft.election-timeout", "3s");
         settings.forEach((key, value) -> keys.put(key, value.replace("{n}", "" + n)));
@@ -112,10 +114,9 @@ public final class KafkaCluster implements AutoCloseable {
         }
     }
 
-    /** Returns the "client", "peer", "http" or "kafka" port of a node. */
+    /** Returns the "client", "peer", "http", "kafka" or "rest" port of a node. */
     public int port(int n, String kind) {
-        return ports.get(
-                4 * (n - 1) + List.of("client", "peer", "http", "kafka").indexOf(kind));
+        return ports.get(PORT_KINDS.size() * (n - 1) + PORT_KINDS.indexOf(kind));
     }
 
     public String bootstrapServers() {

@@ -93,6 +93,10 @@ public final class RemoteSnapshot implements AutoCloseable {
         return held.getTiered();
     }
 
+    public boolean nodeEncryptsArchive() {
+        return held.getTierEncrypted();
+    }
+
     /** The image, then the segments in order. */
     public List<SnapshotFile> files() {
         return held.getFilesList().stream()

@@ -3,6 +3,7 @@ package io.walnut.node.grpc.admin;
 import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.objects.CorruptObjectException;
 import io.walnut.node.objects.MissingObjectException;
@@ -75,6 +76,9 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
                     .setTimeMs(held.time().toEpochMilli())
                     .setDirectory(held.directory().toString())
                     .setTiered(tierStore != null)
+                    .setTierEncrypted(config.tierStore()
+                            .flatMap(ObjectStoreConfig::keyFile)
+                            .isPresent())
                     .setTls(config.security().tls().isPresent());
             for (SnapshotFile file : held.files()) {
                 response.addFiles(HeldFile.newBuilder()

@@ -11,6 +11,10 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.raft.LoopbackCluster;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -123,9 +127,10 @@ class TieredClusterTest {
             assertThat(read(walnut, "events", 1)).containsExactly("new");
             LoopbackCluster.await(
                     "a cold read fails", () -> failure(hasty, "events") instanceof WalnutException.ArchiveUnavailable);
+            assertThat(readOverHttp("events")).startsWith("503").contains("ARCHIVE_UNAVAILABLE", "is mounted");
             LoopbackCluster.await(
-                    "both alarms are raised",
-                    () -> alarms(cluster, "archive") > 0 && alarms(cluster, "archive_damage") == 3);
+                    "all members report an outage, and none reports damage",
+                    () -> alarms(cluster, "archive") == 3 && alarms(cluster, "archive_damage") == 0);
             assertThat(walnut.details("events").archivedEndOffset()).isEqualTo(1);
         } finally {
             Files.move(away, store);
@@ -141,6 +146,22 @@ class TieredClusterTest {
                 .isEqualTo(1);
         LoopbackCluster.await(
                 "the alarms have ended", () -> alarms(cluster, "archive") + alarms(cluster, "archive_damage") == 0);
+    }
+
+    @Test
+    void everyMemberReportsAMissingPackAsDamageWithoutARead() throws Exception {
+        walnut.createLog("missing", LogSettings.KEEP_ALL.withKeepLocalBytes(1));
+        append("missing", "archived");
+        awaitArchived("missing");
+        Path packs = store.resolve("packs");
+        Path away = Files.move(packs, store.resolveSibling("packs"));
+        try {
+            LoopbackCluster.await("the alarms are raised", () -> alarms(cluster, "archive_damage") == 3);
+        } finally {
+            Files.move(away, packs);
+        }
+        LoopbackCluster.await("the alarms have ended", () -> alarms(cluster, "archive_damage") == 0);
+        assertThat(readOverHttp("missing")).startsWith("200").contains("\"archived\"", "\"next_offset\":1");
     }
 
     /** Opening a named pipe hangs until it has a writer, and ignores interrupts, as a hanging file system does. */
@@ -166,6 +187,7 @@ class TieredClusterTest {
                             instanceof WalnutException.ArchiveUnavailable;
                 }
             });
+            assertThat(readOverHttp("silent")).startsWith("503").contains("ARCHIVE_UNAVAILABLE");
             append("silent", "new");
         } finally {
             try (var _ = FileChannel.open(pack, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
@@ -215,6 +237,15 @@ class TieredClusterTest {
 
     private static WalnutException failure(Walnut client, String log) {
         return assertThrows(WalnutException.class, () -> read(client, log, 0));
+    }
+
+    /** Returns the status and the body. */
+    private static String readOverHttp(String log) throws Exception {
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            URI records = URI.create("http://127.0.0.1:" + cluster.port(1, "rest") + "/v1/records/" + log);
+            var response = http.send(HttpRequest.newBuilder(records).build(), HttpResponse.BodyHandlers.ofString());
+            return response.statusCode() + " " + response.body();
+        }
     }
 
     private static double alarms(KafkaCluster of, String kind) {
