@@ -1,9 +1,10 @@
 package io.walnut.node.objects;
 
 import com.google.common.base.Throwables;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.pem.Pem;
 import io.walnut.units.TimeSpan;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.URI;
@@ -11,17 +12,21 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
@@ -123,15 +128,17 @@ final class AwsHttpClient implements SdkHttpClient {
     private HttpExecuteResponse exchange(HttpRequest request) throws IOException {
         long limit = maxResponseBytes(request);
         var pending = http.sendAsync(
-                request, HttpResponse.BodyHandlers.limiting(HttpResponse.BodyHandlers.ofByteArray(), limit));
+                request,
+                HttpResponse.BodyHandlers.limiting(
+                        HttpResponse.BodyHandlers.fromSubscriber(new ReceivedBody(), ReceivedBody::bytes), limit));
         try {
-            HttpResponse<byte[]> response = pending.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            HttpResponse<ByteString> response = pending.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
             return HttpExecuteResponse.builder()
                     .response(SdkHttpResponse.builder()
                             .statusCode(response.statusCode())
                             .headers(response.headers().map())
                             .build())
-                    .responseBody(AbortableInputStream.create(new ByteArrayInputStream(response.body())))
+                    .responseBody(AbortableInputStream.create(response.body().newInput()))
                     .build();
         } catch (TimeoutException e) {
             throw new HttpTimeoutException("the request took longer than " + TimeSpan.print(timeout));
@@ -145,6 +152,33 @@ final class AwsHttpClient implements SdkHttpClient {
             throw new InterruptedIOException("interrupted");
         } finally {
             pending.cancel(true);
+        }
+    }
+
+    /** Keeps the buffers of a response, which the JDK's own subscriber would copy into an array. */
+    private static final class ReceivedBody implements Flow.Subscriber<List<ByteBuffer>> {
+        private final List<ByteString> parts = new ArrayList<>();
+
+        @Override
+        public void onSubscribe(Flow.Subscription subscription) {
+            subscription.request(Long.MAX_VALUE);
+        }
+
+        @Override
+        public void onNext(List<ByteBuffer> buffers) {
+            buffers.forEach(buffer -> parts.add(UnsafeByteOperations.unsafeWrap(buffer)));
+        }
+
+        @Override
+        public void onError(Throwable failure) {
+            // The future of the response fails.
+        }
+
+        @Override
+        public void onComplete() {}
+
+        ByteString bytes() {
+            return ByteString.copyFrom(parts);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.node.read;
 
+import com.google.common.collect.Lists;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ArchivedBatch;
@@ -12,9 +13,11 @@ import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -23,8 +26,12 @@ public final class ArchiveReader implements AutoCloseable {
     /** The reader of a node without a store. Each read fails, and says so. */
     public static final ArchiveReader NONE = new ArchiveReader();
 
-    /** The number of blocks and tables that are requested ahead of a reader. */
+    /** The number of requests for blocks and tables that are sent ahead of a reader. */
     private static final int READ_AHEAD = 8;
+
+    // Adjacent blocks share a request, because stores charge for each request, in time and in money.
+    private static final int REQUEST_BYTES = 4 << 20;
+    private static final int MAX_REQUEST_BLOCKS = 16;
 
     /** Tables get this part of the cache. */
     private static final int TABLES_DIVISOR = 8;
@@ -71,7 +78,7 @@ public final class ArchiveReader implements AutoCloseable {
 
     private void readAhead(ArchiveIndex index, Extents extents, long offset, long aheadOffset)
             throws ArchiveUnavailableException {
-        int left = 1 + READ_AHEAD;
+        int left = READ_AHEAD;
         for (Iterator<Extent> next = extents.overlapping(offset, aheadOffset).iterator();
                 left > 0 && next.hasNext(); ) {
             Extent extent = next.next();
@@ -80,19 +87,33 @@ public final class ArchiveReader implements AutoCloseable {
                                     range(index, extent, extent.position(), extent.tableBytes()),
                                     bytes -> ExtentTable.decode(extent, bytes))
                     instanceof ExtentTable table) {
-                for (ExtentTable.Row row : table.from(offset)) {
-                    if (row.batches().fromOffset() >= aheadOffset || left-- == 0) {
-                        return;
+                for (List<ExtentTable.Row> rows : Lists.partition(table.rows(), blocksPerRequest(extent, table))) {
+                    if (rows.getLast().batches().toOffset() > offset && left-- > 0) {
+                        prefetch(index, extent, rows, offset, aheadOffset);
                     }
-                    Object _ = caches().blocks
-                            .prefetch(
-                                    range(index, extent, row.position(), row.length()),
-                                    bytes -> ArchiveBlock.decode(extent, row, bytes));
                 }
             } else {
                 left--;
             }
         }
+    }
+
+    private int blocksPerRequest(Extent extent, ExtentTable table) throws ArchiveUnavailableException {
+        long requestBytes = Math.min(REQUEST_BYTES, caches().blocks.prefetchBytes() / READ_AHEAD);
+        return Math.clamp(requestBytes * table.rows().size() / extent.length(), 1, MAX_REQUEST_BLOCKS);
+    }
+
+    private void prefetch(ArchiveIndex index, Extent extent, List<ExtentTable.Row> rows, long fromOffset, long toOffset)
+            throws ArchiveUnavailableException {
+        SequencedMap<RangeCache.Range, RangeCache.RangeDecoder> blocks = new LinkedHashMap<>();
+        for (ExtentTable.Row row : rows) {
+            if (row.batches().toOffset() > fromOffset && row.batches().fromOffset() < toOffset) {
+                blocks.put(
+                        range(index, extent, row.position(), row.length()),
+                        bytes -> ArchiveBlock.decode(extent, row, bytes));
+            }
+        }
+        caches().blocks.prefetchAdjacent(blocks);
     }
 
     /** Returns the base offset of the first batch of an extent that was appended at or after a stored time, or else the extent's end. */

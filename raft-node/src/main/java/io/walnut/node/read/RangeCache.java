@@ -6,7 +6,9 @@ import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SequencedMap;
@@ -146,7 +148,7 @@ final class RangeCache implements AutoCloseable {
             if (known != null && (known.value != null || !known.isDone() || known.ageNanos() < pauseNanos)) {
                 return known;
             }
-            if (hasRoom(range, capacityBytes) || unread.isEmpty()) {
+            if (hasRoom(range.heapBytes(), capacityBytes) || unread.isEmpty()) {
                 return start(range, decoder);
             }
             long leftNanos = deadlineNanos - System.nanoTime();
@@ -175,10 +177,30 @@ final class RangeCache implements AutoCloseable {
     /** Begins to fetch a range unless half of the capacity is waiting for readers. Returns the range if it is there already. */
     synchronized @Nullable Object prefetch(Range range, RangeDecoder decoder) {
         Fetch known = find(range);
-        if (known == null && hasRoom(range, capacityBytes / 2)) {
+        if (known == null && hasRoom(range.heapBytes(), prefetchBytes())) {
             Fetch _ = start(range, decoder);
         }
         return known == null ? null : known.value;
+    }
+
+    /** Like {@link #prefetch}, but gets the first run of missing ranges with one request. Each range must follow the one before it. */
+    synchronized void prefetchAdjacent(SequencedMap<Range, RangeDecoder> ranges) {
+        var missing = ranges.entrySet().stream()
+                .dropWhile(range -> find(range.getKey()) != null)
+                .takeWhile(range -> find(range.getKey()) == null)
+                .toList();
+        long bytes =
+                missing.stream().mapToLong(range -> range.getKey().heapBytes()).sum();
+        if (!missing.isEmpty() && hasRoom(bytes, prefetchBytes())) {
+            send(missing.stream()
+                    .map(range -> register(range.getKey(), range.getValue()))
+                    .toList());
+        }
+    }
+
+    /** Returns the limit for the ranges that wait for their readers, beyond which nothing is prefetched. */
+    long prefetchBytes() {
+        return capacityBytes / 2;
     }
 
     private @Nullable Fetch find(Range range) {
@@ -190,15 +212,15 @@ final class RangeCache implements AutoCloseable {
         return used;
     }
 
-    private boolean hasRoom(Range range, long limitBytes) {
-        if (unreadBytes + range.heapBytes() > limitBytes) {
+    private boolean hasRoom(long bytes, long limitBytes) {
+        if (unreadBytes + bytes > limitBytes) {
             unread.values().stream()
                     .takeWhile(fetch -> fetch.ageNanos() > timeoutNanos / 2)
                     .filter(Fetch::isDone)
                     .toList()
                     .forEach(this::release);
         }
-        return unreadBytes + range.heapBytes() <= limitBytes;
+        return unreadBytes + bytes <= limitBytes;
     }
 
     private void release(Fetch fetch) {
@@ -211,6 +233,12 @@ final class RangeCache implements AutoCloseable {
     }
 
     private Fetch start(Range range, RangeDecoder decoder) {
+        Fetch fetch = register(range, decoder);
+        send(List.of(fetch));
+        return fetch;
+    }
+
+    private Fetch register(Range range, RangeDecoder decoder) {
         var fetch = new Fetch(range, decoder);
         Fetch failed = evictable.remove(range);
         if (failed != null) {
@@ -222,23 +250,31 @@ final class RangeCache implements AutoCloseable {
         while (unreadBytes + evictableBytes > capacityBytes && !evictable.isEmpty()) {
             evictableBytes -= evictable.pollFirstEntry().getValue().evictableBytes();
         }
-        send(fetch);
         return fetch;
     }
 
-    private void send(Fetch fetch) {
-        var outcome = new CompletableFuture<Object>();
+    /** Gets adjacent ranges with one request. */
+    private void send(List<Fetch> fetches) {
+        Range first = fetches.getFirst().range;
+        int length = fetches.stream().mapToInt(fetch -> fetch.range.length).sum();
+        var outcome = new CompletableFuture<byte[]>();
         var request = new FutureTask<>(() -> {
             try {
-                byte[] bytes = store.get(fetch.range.pack.name(), fetch.range.position, fetch.range.length);
+                byte[] bytes = store.get(first.pack.name(), first.position, length);
                 fetchedBytes.add(bytes.length);
-                return outcome.complete(fetch.decoder.decode(ByteBuffer.wrap(bytes)));
+                return outcome.complete(bytes);
             } catch (IOException | RuntimeException e) {
                 return outcome.completeExceptionally(e);
             }
         });
-        Future<?> _ = outcome.orTimeout(timeoutNanos, TimeUnit.NANOSECONDS).whenComplete((value, failure) -> {
-            finish(fetch, value, failure);
+        Future<?> _ = outcome.orTimeout(timeoutNanos, TimeUnit.NANOSECONDS).whenComplete((bytes, failure) -> {
+            for (Fetch fetch : fetches) {
+                if (failure == null) {
+                    decode(fetch, bytes, fetch.range.position - first.position);
+                } else {
+                    finish(fetch, null, failure);
+                }
+            }
             if (failure instanceof TimeoutException && !requests.remove(request)) {
                 Thread.startVirtualThread(() -> request.cancel(true)); // an interrupt closes a channel, which may block
             }
@@ -247,6 +283,18 @@ final class RangeCache implements AutoCloseable {
             requests.execute(request);
         } catch (RejectedExecutionException e) {
             outcome.completeExceptionally(new IOException("this node is stopping", e));
+        }
+    }
+
+    /** Each range gets an array of its own, so that evicting it frees its memory. The response may be too short. */
+    private void decode(Fetch fetch, byte[] response, int at) {
+        int from = Math.min(at, response.length);
+        int to = Math.min(at + fetch.range.length, response.length);
+        try {
+            byte[] bytes = to - from == response.length ? response : Arrays.copyOfRange(response, from, to);
+            finish(fetch, fetch.decoder.decode(ByteBuffer.wrap(bytes)), null);
+        } catch (IOException | RuntimeException | Error e) {
+            finish(fetch, null, e);
         }
     }
 

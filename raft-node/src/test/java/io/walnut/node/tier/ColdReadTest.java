@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
+import com.google.common.primitives.Bytes;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.read.ArchiveReader;
@@ -24,12 +25,15 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ColdReadTest {
     private static final Duration LONG = Duration.ofMinutes(1);
@@ -84,8 +88,10 @@ class ColdReadTest {
         }
     }
 
-    @Test
-    void wrongBytesOrAFailureAtAnyRequestNeverReachTheReader() throws IOException {
+    /** With the small cache, each block has a request of its own. */
+    @ParameterizedTest
+    @CsvSource({"12000, 15", "32000000, 5"})
+    void wrongBytesOrAFailureAtAnyRequestNeverReachTheReader(long cacheBytes, int requests) throws IOException {
         List<UnaryOperator<byte[]>> faults =
                 List.of(SteppedStore::flipped, bytes -> Arrays.copyOf(bytes, bytes.length - 1), _ -> {
                     throw new IllegalStateException("injected");
@@ -95,12 +101,13 @@ class ColdReadTest {
             responses.add(bytes);
             return bytes;
         };
-        List<RecordPage.Run> expected = TierSimulation.readAll(sim.pages(store), log);
-        assertThat(responses).hasSizeGreaterThan(15);
+        List<RecordPage.Run> expected = TierSimulation.readAll(sim.pages(sim.reader(store, cacheBytes, LONG)), log);
+        assertThat(responses).hasSizeGreaterThan(requests);
         for (UnaryOperator<byte[]> fault : faults) {
             for (byte[] response : responses) {
-                store.transfer = bytes -> Arrays.equals(bytes, response) ? fault.apply(bytes) : bytes;
-                try (var reader = new ArchiveReader(store)) {
+                // Blocks that have failed together are tried again one by one.
+                store.transfer = bytes -> Bytes.indexOf(response, bytes) >= 0 ? fault.apply(bytes) : bytes;
+                try (var reader = new ArchiveReader(store, cacheBytes, LONG)) {
                     assertThatThrownBy(() -> TierSimulation.readAll(sim.pages(reader), log))
                             .hasCauseInstanceOf(ArchiveUnavailableException.class);
                     assertThat(reader.recheck(sim.index.archive(), LONG)).isPresent();
@@ -179,6 +186,24 @@ class ColdReadTest {
                         > 0);
                 return waiting.isEmpty();
             });
+        }
+    }
+
+    @Test
+    void adjacentBlocksShareARequestAndAreFetchedOnce() throws IOException {
+        try (var large = new TierSimulation(TierSimulation.config(4 << 20, 1 << 10))) {
+            long id = large.create("large");
+            large.append(2_000, id);
+            large.elect().archiveAll();
+            var counted = new SteppedStore(large.objects);
+            var requests = new AtomicInteger();
+            counted.hook = _ -> requests.incrementAndGet();
+
+            assertThat(TierSimulation.readAll(large.pages(counted), id))
+                    .isEqualTo(TierSimulation.readAll(large.modelPages(), id));
+            assertThat(counted.fetchedBytes.get())
+                    .isLessThanOrEqualTo(large.index.archive().packBytes());
+            assertThat(counted.fetchedBytes.get() / requests.get()).isGreaterThan(4 << 10);
         }
     }
 
