@@ -56,6 +56,10 @@ public final class WalnutCli {
         AddressCache.shorten();
         // Netty's events about its buffers would initialize the flight recorder even if nothing is recorded.
         System.getProperties().putIfAbsent("io.grpc.netty.shaded.io.netty.jfr.enabled", "false");
+        // Otherwise Netty takes a stack trace for a share of all buffers.
+        System.getProperties().putIfAbsent("io.grpc.netty.shaded.io.netty.leakDetection.level", "disabled");
+        // By default, the client for S3 reads and writes 16 KiB at a time.
+        System.getProperties().putIfAbsent("jdk.httpclient.bufsize", Integer.toString(256 << 10));
         String format = System.getenv().getOrDefault(LogLine.VARIABLE, "");
         if (!LogLine.isFormat(format)) {
             System.err.println(

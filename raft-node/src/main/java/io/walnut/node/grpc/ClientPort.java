@@ -10,9 +10,11 @@ import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.ServerChannel;
 import io.walnut.node.config.SecurityConfig;
 import io.walnut.node.metrics.NodeMetrics;
+import io.walnut.node.net.BufferPool;
 import io.walnut.node.net.ConnectionGate;
 import io.walnut.node.net.PortThreads;
 import io.walnut.node.security.AccessControl;
@@ -75,6 +77,7 @@ final class ClientPort extends ServerTransportFilter implements AutoCloseable {
                 .bossEventLoopGroup(threads.group())
                 .workerEventLoopGroup(threads.group())
                 .channelFactory(this::listener)
+                .withChildOption(ChannelOption.ALLOCATOR, BufferPool.ALLOCATOR)
                 .addTransportFilter(this)
                 .addStreamTracerFactory(new ServerStreamTracer.Factory() {
                     @Override

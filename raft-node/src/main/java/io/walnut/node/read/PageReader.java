@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 /** Reads the records of logs page by page, without those that are compacted or do not match a filter. Thread-safe. */
 public final class PageReader {
     private static final int MOST_BATCHES = 1024;
+    private static final int LARGE_PAGE_BYTES = 256 << 10;
 
     /** A page ends after so many runs or gaps, even within a batch, so that their framing fits into a message. */
     private static final int MOST_RUNS = 4096;
@@ -245,7 +246,8 @@ public final class PageReader {
             if (batch.baseOffset() > next
                     || next >= query.toOffset
                     || records >= query.maxRecords
-                    || pieces >= MOST_RUNS) {
+                    || pieces >= MOST_RUNS
+                    || (bytes > 0 && bytes + nextBytes(batches, number, bytes) > query.maxBytes)) {
                 break;
             }
             List<Run> parts = new ArrayList<>(1);
@@ -285,6 +287,23 @@ public final class PageReader {
             next = skipGap(removed, next, query);
         }
         return new RecordPage(runs, removed.within(query.fromOffset, next), next);
+    }
+
+    /**
+     * Returns the stored bytes that must fit into a page if it is to take another batch. A large page ends between two entries if it can,
+     * because the next page would verify the whole entry again.
+     */
+    private static long nextBytes(List<BatchLocation> batches, int next, long pageBytes) {
+        long lsn = batches.get(next).lsn();
+        long bytes = batches.get(next).bytes();
+        if (pageBytes >= LARGE_PAGE_BYTES && batches.get(next - 1).lsn() != lsn) {
+            for (int later = next + 1;
+                    later < batches.size() && batches.get(later).lsn() == lsn;
+                    later++) {
+                bytes += batches.get(later).bytes();
+            }
+        }
+        return bytes;
     }
 
     /** A gap may have grown beyond the end that the caller knows, and a page must not. */

@@ -1,7 +1,7 @@
 package io.walnut.node.raft.entry;
 
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
-import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
+import io.walnut.node.net.BufferPool;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -59,7 +59,7 @@ public final class Entry implements AutoCloseable {
     /** Serializes an entry into pooled memory. */
     public static Entry of(LogEntryProto entry) {
         int size = entry.getSerializedSize();
-        ByteBuf buffer = PooledByteBufAllocator.DEFAULT.directBuffer(size, size);
+        ByteBuf buffer = BufferPool.ALLOCATOR.directBuffer(size, size);
         try {
             CodedOutputStream out = CodedOutputStream.newInstance(buffer.nioBuffer(0, size));
             entry.writeTo(out);

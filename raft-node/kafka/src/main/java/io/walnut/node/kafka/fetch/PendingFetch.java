@@ -4,6 +4,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.kafka.records.KafkaBatchWriter;
 import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.kafka.wire.ResponseRecords;
 import io.walnut.node.service.LogWatch;
 import io.walnut.node.service.ReadOperations;
 import io.walnut.node.service.ServiceException;
@@ -75,13 +76,11 @@ final class PendingFetch {
         final String topic;
         final FetchPartition wanted;
         final PartitionData response;
+        final ResponseRecords records = new ResponseRecords();
         long nextOffset;
 
         @Nullable
         LogInfo log;
-
-        @Nullable
-        KafkaBatchWriter records;
 
         Part(String topic, FetchPartition wanted) {
             this.topic = topic;
@@ -180,7 +179,7 @@ final class PendingFetch {
                 throttled = true;
                 finished = true;
             } catch (ServiceException e) {
-                if (part.records == null) {
+                if (part.records.sizeInBytes() == 0) {
                     fail(part, KafkaErrors.of(e));
                 }
                 finished = true; // otherwise the consumer first gets the records before the failure
@@ -241,11 +240,9 @@ final class PendingFetch {
 
     /** Returns whether there is room for another page. Only the first batch of a response may exceed the client's limits. */
     private boolean addPage(Part part, LogInfo log, long toOffset) throws ServiceException, IOException {
-        KafkaBatchWriter out = part.records != null
-                ? part.records
-                : new KafkaBatchWriter(request.body().version());
-        int before = out.size();
-        int room = Math.min(maxBytes - bytes, Math.max(0, part.wanted.partitionMaxBytes()) - before);
+
+        int room =
+                Math.min(maxBytes - bytes, Math.max(0, part.wanted.partitionMaxBytes()) - part.records.sizeInBytes());
         if (room <= 0 && bytes > 0) {
             return false;
         }
@@ -261,20 +258,22 @@ final class PendingFetch {
             if (page.nextOffset() == part.nextOffset) {
                 return true;
             }
+            var out = new KafkaBatchWriter(request.body().version(), request.responseBuffers());
             long next = out.add(page, room);
-            int added = out.size() - before;
+            int added = out.size();
             if (added > room && bytes > 0) {
+                out.discard();
                 throttled = added > maxBytes - bytes; // or each further partition would be read in vain
                 return false;
             }
             bytes += added;
             part.nextOffset = next;
-            part.records = out;
-            part.response.setRecords(out.records());
+            part.records.add(out.records().buffer());
+            part.response.setRecords(part.records);
             return next >= toOffset || added <= room / 2;
         } finally {
             borrowed.forEach(Runnable::run);
-            request.responseMemory().resize(bytes);
+            request.responseMemory().resize(request.responseBuffers().heldBytes());
         }
     }
 }

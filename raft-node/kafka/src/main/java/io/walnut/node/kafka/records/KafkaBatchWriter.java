@@ -19,11 +19,12 @@ import org.apache.kafka.common.record.internal.DefaultRecordBatch;
 import org.apache.kafka.common.record.internal.EndTransactionMarker;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
+import org.apache.kafka.common.utils.internals.BufferSupplier;
 import org.apache.kafka.common.utils.internals.ByteUtils;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects pages of one log as Kafka's batches. It writes the fields of records itself, because Kafka's builder copies from mapped
+ * Encodes a page of a log as Kafka's batches. It writes the fields of records itself, because Kafka's builder copies from mapped
  * segments one byte at a time. For one thread.
  */
 public final class KafkaBatchWriter {
@@ -36,6 +37,10 @@ public final class KafkaBatchWriter {
      */
     private static final int FIRST_VERSION_WITH_GAP_MARKERS = 5;
 
+    /** About how much longer a record without a time is in Kafka's encoding. */
+    private static final int RECORD_GROWTH_BYTES = 6;
+
+    private final BufferSupplier buffers;
     private final boolean acceptsZstd;
     private final boolean marksGaps;
     private final BatchView record = new BatchView();
@@ -46,7 +51,8 @@ public final class KafkaBatchWriter {
     private ByteBuffer out = ByteBuffer.allocate(0);
 
     /** @param fetchVersion the version of the consumer's request, which shows what it can read */
-    public KafkaBatchWriter(int fetchVersion) {
+    public KafkaBatchWriter(int fetchVersion, BufferSupplier buffers) {
+        this.buffers = buffers;
         this.acceptsZstd = fetchVersion >= FIRST_VERSION_WITH_ZSTD;
         this.marksGaps = fetchVersion >= FIRST_VERSION_WITH_GAP_MARKERS;
     }
@@ -60,7 +66,7 @@ public final class KafkaBatchWriter {
     public long add(RecordPage page, int maxBytes) throws IOException {
         int start = size();
         long next = -1;
-        makeRoom(Math.toIntExact(page.bytes() + (page.runs().size() + 1L) * DefaultRecordBatch.RECORD_BATCH_OVERHEAD));
+        makeRoom(page.runs().stream().mapToInt(KafkaBatchWriter::expectedBytes).sum());
         for (RecordPage.Run run : page.runs()) {
             int before = size();
             add(run);
@@ -74,6 +80,17 @@ public final class KafkaBatchWriter {
             addGap(page.nextOffset() - 1);
         }
         return page.nextOffset();
+    }
+
+    private static int expectedBytes(RecordPage.Run run) {
+        boolean isConverted = BatchCompression.kafkaBatch(run.bytes()) == null;
+        return run.bytes().remaining()
+                + (isConverted ? DefaultRecordBatch.RECORD_BATCH_OVERHEAD + run.count() * RECORD_GROWTH_BYTES : 0);
+    }
+
+    /** Gives the buffer back, for records that will not be sent. */
+    public void discard() {
+        buffers.release(out);
     }
 
     public int size() {
@@ -225,8 +242,9 @@ public final class KafkaBatchWriter {
 
     private void makeRoom(int bytes) {
         if (out.remaining() < bytes) {
-            out = ByteBuffer.allocate(Math.max(size() + bytes, size() + size() / 2))
-                    .put(out.flip());
+            ByteBuffer full = out;
+            out = buffers.get(Math.max(size() + bytes, size() + size() / 2)).put(full.flip());
+            buffers.release(full);
         }
     }
 }

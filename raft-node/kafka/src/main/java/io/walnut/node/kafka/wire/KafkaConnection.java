@@ -1,10 +1,10 @@
 package io.walnut.node.kafka.wire;
 
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
-import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
+import io.walnut.node.net.BufferPool;
 import io.walnut.node.net.GatedConnection;
 import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.security.AccessRefusedException;
@@ -32,9 +32,7 @@ import org.apache.kafka.common.network.ClientInformation;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ApiMessage;
-import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Errors;
-import org.apache.kafka.common.protocol.ObjectSerializationCache;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.ApiVersionsRequest;
@@ -113,11 +111,11 @@ final class KafkaConnection {
         this.external = external;
         this.id = Long.toString(port.acceptedConnections.incrementAndGet());
         this.remote = (InetSocketAddress) channel.remoteAddress();
-        this.input = new SocketInput(socket, channel.eventLoop());
+        this.input = new SocketInput(socket::suspendReading, channel.eventLoop(), IDLE_TIME);
     }
 
     void start() {
-        channel.config().setAllocator(PooledByteBufAllocator.DEFAULT); // the default one does not reuse large buffers
+        channel.config().setAllocator(BufferPool.ALLOCATOR);
         channel.pipeline().addLast(input);
         Thread.ofVirtual().name("kafka-connection").start(this::run);
     }
@@ -130,13 +128,15 @@ final class KafkaConnection {
             var authentication = new KafkaAuthentication(socket);
             while (true) {
                 serve(size, authentication);
-                Thread.yield(); // virtual threads are not preempted
+                if (input.hasBytes()) {
+                    Thread.yield(); // virtual threads are not preempted
+                }
                 size = readSize();
             }
         } catch (CloseConnectionException e) {
             port.metrics.kafkaDisconnects.inc();
             port.warnings.warn("closed the Kafka connection of " + socket.address() + ": " + e.getMessage());
-        } catch (ExecutionException | TimeoutException | InterruptedException | RejectedExecutionException e) {
+        } catch (ExecutionException | InterruptedException | RejectedExecutionException e) {
             LOG.debug("the Kafka connection of {} has ended", remote, e);
         } catch (RuntimeException e) {
             LOG.warn("closed the Kafka connection of {} after an unexpected exception", remote, e);
@@ -152,18 +152,17 @@ final class KafkaConnection {
         }
     }
 
-    private int readSize() throws ExecutionException, TimeoutException, InterruptedException {
+    private int readSize() throws ExecutionException, InterruptedException {
         return read(Integer.BYTES).getInt();
     }
 
-    private ByteBuffer read(int bytes) throws ExecutionException, TimeoutException, InterruptedException {
+    private ByteBuffer read(int bytes) throws ExecutionException, InterruptedException {
         ByteBuffer buffer = ByteBuffer.allocate(bytes);
-        input.read(buffer).get(IDLE_TIME.toSeconds(), TimeUnit.SECONDS);
+        input.read(buffer).get(); // a timed wait would wake another thread for each request
         return buffer.flip();
     }
 
-    private void serve(int size, KafkaAuthentication authentication)
-            throws ExecutionException, TimeoutException, InterruptedException {
+    private void serve(int size, KafkaAuthentication authentication) throws ExecutionException, InterruptedException {
         if (authentication.expectsBareToken()) {
             checkSize(size, MAX_UNAUTHENTICATED_BYTES);
             requireLoggedIn(authentication.logIn(read(size).array()));
@@ -237,6 +236,7 @@ final class KafkaConnection {
             MemoryBudget.Reservation requestMemory)
             throws ExecutionException, InterruptedException {
         MemoryBudget.Reservation memory = port.responseMemory.newReservation();
+        var buffers = new ResponseBuffers();
         SaslAuthenticateResponseData login = null;
         CompletableFuture<Optional<AbstractResponse>> response;
         try {
@@ -249,13 +249,14 @@ final class KafkaConnection {
                     login = authentication.logIn(token.data().authBytes());
                     yield ready(new SaslAuthenticateResponse(login));
                 }
-                default -> dispatch(header, body, authentication, requestMemory, memory);
+                default -> dispatch(header, body, authentication, requestMemory, memory, buffers);
             };
         } catch (RuntimeException | Error e) {
+            buffers.close();
             memory.close();
             throw e;
         }
-        sendInOrder(header.toResponseHeader(), body.version(), response, memory);
+        sendInOrder(header.toResponseHeader(), body.version(), response, memory, buffers);
         if (login != null) {
             awaitResponses(0);
             requireLoggedIn(login);
@@ -274,7 +275,8 @@ final class KafkaConnection {
             AbstractRequest body,
             KafkaAuthentication authentication,
             MemoryBudget.Reservation requestMemory,
-            MemoryBudget.Reservation responseMemory) {
+            MemoryBudget.Reservation responseMemory,
+            ResponseBuffers buffers) {
         String name = header.apiKey().name;
         ApiException failure;
         try {
@@ -293,7 +295,7 @@ final class KafkaConnection {
                     ClientInformation.EMPTY,
                     false);
             return port.apis.handle(new KafkaRequest<>(
-                    body, context, call, external, () -> !channel.isActive(), requestMemory, responseMemory));
+                    body, context, call, external, () -> !channel.isActive(), requestMemory, responseMemory, buffers));
         } catch (AccessRefusedException e) {
             Errors error = body instanceof MetadataRequest
                     ? Errors.TOPIC_AUTHORIZATION_FAILED
@@ -333,14 +335,16 @@ final class KafkaConnection {
             ResponseHeader header,
             short version,
             CompletableFuture<Optional<AbstractResponse>> response,
-            MemoryBudget.Reservation memory) {
+            MemoryBudget.Reservation memory,
+            ResponseBuffers buffers) {
         var inTurn = responses.isEmpty() ? response : responses.getLast().done.thenCompose(_ -> response);
         var sent = inTurn.thenComposeAsync(
                         body -> body.isEmpty()
                                 ? CompletableFuture.<Void>completedFuture(null)
-                                : write(header, body.get().data(), version, memory),
+                                : write(header, body.get().data(), version, memory, buffers),
                         channel.eventLoop())
                 .whenComplete((_, failure) -> {
+                    buffers.close();
                     memory.close();
                     if (failure != null && channel.isOpen()) {
                         port.warnings.warn("closed the Kafka connection of " + socket.address() + ": "
@@ -352,22 +356,15 @@ final class KafkaConnection {
     }
 
     private CompletableFuture<Void> write(
-            ResponseHeader header, ApiMessage body, short version, MemoryBudget.Reservation memory) {
-        var cache = new ObjectSerializationCache();
-        int size = Integer.BYTES + header.data().size(cache, header.headerVersion()) + body.size(cache, version);
-        memory.resize(size);
-        ByteBuf frame = channel.alloc().directBuffer(size);
-        try {
-            var out = new ByteBufferAccessor(frame.nioBuffer(0, size));
-            out.writeInt(size - Integer.BYTES);
-            header.data().write(out, cache, header.headerVersion());
-            body.write(out, cache, version);
-        } catch (RuntimeException e) {
-            frame.release();
-            throw e;
-        }
+            ResponseHeader header,
+            ApiMessage body,
+            short version,
+            MemoryBudget.Reservation memory,
+            ResponseBuffers buffers) {
+        ByteBuf frame = ResponseEncoder.encode(header, body, version, buffers);
+        memory.resize(buffers.heldBytes());
         var written = new CompletableFuture<Void>();
-        var _ = channel.writeAndFlush(frame.writerIndex(size))
+        var _ = channel.writeAndFlush(frame)
                 .addListener(ChannelFutureListener.CLOSE_ON_FAILURE)
                 .addListener(_ -> written.complete(null));
         return written;

@@ -2,7 +2,6 @@ package io.walnut.node.kafka.wire;
 
 import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.service.CallContext;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BooleanSupplier;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.RequestContext;
@@ -14,6 +13,7 @@ import org.apache.kafka.common.requests.RequestContext;
  * @param cancelled tells whether the connection has been closed
  * @param requestMemory what the request itself holds
  * @param responseMemory where a handler reserves the memory for a large response. It is released when the response has been sent
+ * @param responseBuffers for the records of the response
  */
 public record KafkaRequest<T extends AbstractRequest>(
         T body,
@@ -22,22 +22,15 @@ public record KafkaRequest<T extends AbstractRequest>(
         boolean external,
         BooleanSupplier cancelled,
         MemoryBudget.Reservation requestMemory,
-        MemoryBudget.Reservation responseMemory) {
-    /** Creates a request that has no connection to this node. */
-    public KafkaRequest(T body, RequestContext context, CallContext call, boolean external) {
-        this(body, context, call, external, () -> false, unlimited(), unlimited());
-    }
-
-    private static MemoryBudget.Reservation unlimited() {
-        return new MemoryBudget(Integer.MAX_VALUE, new LongAdder()).newReservation();
-    }
-
+        MemoryBudget.Reservation responseMemory,
+        ResponseBuffers responseBuffers) {
     /** Returns whether other connections need this request's memory, so that its handler should stop waiting. */
     public boolean blocksOthers() {
         return requestMemory.blocksOthers() || responseMemory.blocksOthers();
     }
 
     <U extends AbstractRequest> KafkaRequest<U> as(Class<U> type) {
-        return new KafkaRequest<>(type.cast(body), context, call, external, cancelled, requestMemory, responseMemory);
+        return new KafkaRequest<>(
+                type.cast(body), context, call, external, cancelled, requestMemory, responseMemory, responseBuffers);
     }
 }

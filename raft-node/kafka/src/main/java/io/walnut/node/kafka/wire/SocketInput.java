@@ -3,13 +3,16 @@ package io.walnut.node.kafka.wire;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInboundHandlerAdapter;
-import io.walnut.node.net.GatedConnection;
 import java.io.EOFException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +23,10 @@ import org.jspecify.annotations.Nullable;
 final class SocketInput extends ChannelInboundHandlerAdapter implements AutoCloseable {
     private static final int READ_AHEAD_BYTES = 64 << 10;
 
-    private final GatedConnection socket;
+    private static final int CHECKS_PER_TIMEOUT = 20;
+
+    private final Consumer<Boolean> suspendReading;
+    private final Duration timeout;
     private final Executor eventLoop;
 
     // Guarded by this.
@@ -28,23 +34,44 @@ final class SocketInput extends ChannelInboundHandlerAdapter implements AutoClos
     private int receivedCapacity;
     private @Nullable ByteBuffer target;
     private CompletableFuture<?> filled = new CompletableFuture<>();
+    private int checksSinceRead;
     private boolean suspended;
     private boolean ended;
 
-    SocketInput(GatedConnection socket, Executor eventLoop) {
-        this.socket = socket;
+    SocketInput(Consumer<Boolean> suspendReading, Executor eventLoop, Duration timeout) {
+        this.suspendReading = suspendReading;
+        this.timeout = timeout;
         this.eventLoop = eventLoop;
     }
 
-    /** Fills a buffer. The future fails if the input ends first. One call at a time may be pending. */
+    /** Fills a buffer. The future fails if the input ends or the timeout passes first. One call at a time may be pending. */
     synchronized CompletableFuture<?> read(ByteBuffer buffer) {
         target = buffer;
+        checksSinceRead = 0;
         filled = new CompletableFuture<>();
         transfer();
         if (suspended && receivedCapacity <= READ_AHEAD_BYTES) {
             eventLoop.execute(this::adjustReading);
         }
         return filled;
+    }
+
+    /** Returns whether bytes have arrived that nobody has read. */
+    synchronized boolean hasBytes() {
+        return !received.isEmpty();
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext context) {
+        long nanos = timeout.toNanos() / CHECKS_PER_TIMEOUT;
+        var timer = context.executor().scheduleWithFixedDelay(this::checkTimeout, nanos, nanos, TimeUnit.NANOSECONDS);
+        var _ = context.channel().closeFuture().addListener(_ -> timer.cancel(false));
+    }
+
+    private synchronized void checkTimeout() {
+        if (target != null && ++checksSinceRead > CHECKS_PER_TIMEOUT) {
+            filled.completeExceptionally(new TimeoutException());
+        }
     }
 
     @Override
@@ -64,7 +91,7 @@ final class SocketInput extends ChannelInboundHandlerAdapter implements AutoClos
         boolean full = receivedCapacity > READ_AHEAD_BYTES;
         if (suspended != full) {
             suspended = full;
-            socket.suspendReading(full);
+            suspendReading.accept(full);
         }
     }
 

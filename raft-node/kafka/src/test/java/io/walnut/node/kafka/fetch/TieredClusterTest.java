@@ -127,7 +127,7 @@ class TieredClusterTest {
             assertThat(read(walnut, "events", 1)).containsExactly("new");
             LoopbackCluster.await(
                     "a cold read fails", () -> failure(hasty, "events") instanceof WalnutException.ArchiveUnavailable);
-            assertThat(readOverHttp("events")).startsWith("503").contains("ARCHIVE_UNAVAILABLE", "is mounted");
+            assertThat(readOverHttp("events")).startsWith("503").contains("archive_unavailable", "is mounted");
             LoopbackCluster.await(
                     "all members report an outage, and none reports damage",
                     () -> alarms(cluster, "archive") == 3 && alarms(cluster, "archive_damage") == 0);
@@ -187,7 +187,7 @@ class TieredClusterTest {
                             instanceof WalnutException.ArchiveUnavailable;
                 }
             });
-            assertThat(readOverHttp("silent")).startsWith("503").contains("ARCHIVE_UNAVAILABLE");
+            assertThat(readOverHttp("silent")).startsWith("503").contains("archive_unavailable");
             append("silent", "new");
         } finally {
             try (var _ = FileChannel.open(pack, StandardOpenOption.READ, StandardOpenOption.WRITE)) {

@@ -25,6 +25,7 @@ import org.apache.kafka.common.record.internal.DefaultRecordBatch;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.SimpleRecord;
 import org.apache.kafka.common.utils.Utils;
+import org.apache.kafka.common.utils.internals.BufferSupplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -152,7 +153,7 @@ class TranscodingTest {
     }
 
     private static MemoryRecords serve(ByteBuffer stored, int count, int crc32c) throws IOException {
-        var writer = new KafkaBatchWriter(12);
+        var writer = new KafkaBatchWriter(12, BufferSupplier.NO_CACHING);
         writer.add(
                 new RecordPage(List.of(new RecordPage.Run(7, count, 99, stored, crc32c)), OffsetRanges.NONE, 7 + count),
                 LIMIT);

@@ -2,7 +2,6 @@ package io.walnut.node.raft.transport.wire;
 
 import io.grpc.netty.shaded.io.netty.bootstrap.Bootstrap;
 import io.grpc.netty.shaded.io.netty.bootstrap.ServerBootstrap;
-import io.grpc.netty.shaded.io.netty.buffer.PooledByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
 import io.grpc.netty.shaded.io.netty.channel.ChannelInitializer;
@@ -13,6 +12,7 @@ import io.grpc.netty.shaded.io.netty.channel.epoll.EpollChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.epoll.EpollSocketChannel;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioChannelOption;
 import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
+import io.walnut.node.net.BufferPool;
 import io.walnut.node.net.PortThreads;
 import java.net.InetSocketAddress;
 import java.util.function.Function;
@@ -71,7 +71,7 @@ final class Sockets {
 
     private static void configure(Channel channel) {
         var config = channel.config();
-        config.setAllocator(PooledByteBufAllocator.DEFAULT); // the default allocator does not reuse large buffers
+        config.setAllocator(BufferPool.ALLOCATOR);
         config.setOption(ChannelOption.TCP_NODELAY, true);
         config.setOption(ChannelOption.SO_KEEPALIVE, true);
         if (Epoll.isAvailable()) {
