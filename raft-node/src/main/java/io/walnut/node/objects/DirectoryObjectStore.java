@@ -12,6 +12,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Objects;
 import java.util.Optional;
@@ -103,6 +104,15 @@ public record DirectoryObjectStore(Path root) implements ObjectStore {
             throw new IOException("cannot list " + path(folder) + ": " + e.getMessage(), e);
         } catch (NoSuchFileException e) {
             // A folder appears with its first object.
+        }
+    }
+
+    @Override
+    public Optional<Instant> lastModified(String name) throws IOException {
+        try {
+            return Optional.of(Files.getLastModifiedTime(path(name)).toInstant());
+        } catch (NoSuchFileException e) {
+            return Optional.empty();
         }
     }
 

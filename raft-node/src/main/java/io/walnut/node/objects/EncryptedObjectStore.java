@@ -5,6 +5,7 @@ import com.google.common.cache.CacheBuilder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -118,6 +119,11 @@ final class EncryptedObjectStore implements ObjectStore {
     @Override
     public void list(String folder, Consumer<String> names) throws IOException {
         store.list(folder, names);
+    }
+
+    @Override
+    public Optional<Instant> lastModified(String name) throws IOException {
+        return store.lastModified(name);
     }
 
     @Override

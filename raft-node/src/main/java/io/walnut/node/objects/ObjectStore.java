@@ -2,6 +2,7 @@ package io.walnut.node.objects;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -50,6 +51,11 @@ public interface ObjectStore extends AutoCloseable {
         List<String> names = new ArrayList<>();
         list(folder, names::add);
         return names;
+    }
+
+    /** Returns when an object was stored, by the clock of the store. Empty if the object does not exist, or the store does not say. */
+    default Optional<Instant> lastModified(String name) throws IOException {
+        return Optional.empty();
     }
 
     /** Durably deletes an object, if it exists. */

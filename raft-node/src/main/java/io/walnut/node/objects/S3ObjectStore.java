@@ -10,6 +10,7 @@ import java.net.URI;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Instant;
 import java.util.Base64;
 import java.util.Map;
 import java.util.Objects;
@@ -159,6 +160,15 @@ final class S3ObjectStore implements ObjectStore {
             throw new IOException(address + " did not answer with a list of objects; check the endpoint");
         }
         return page;
+    }
+
+    @Override
+    public Optional<Instant> lastModified(String name) throws IOException {
+        String key = key(name);
+        return page(key, null).contents().stream()
+                .filter(object -> object.key().equals(key))
+                .findAny()
+                .map(S3Object::lastModified);
     }
 
     @Override

@@ -48,14 +48,10 @@ final class PackPublisher {
                 member.commit(new Command.SweepPacks(round.nowMs(), Long.MAX_VALUE, nextId(round)));
                 lastCommitFailed = false;
             }
-            List<String> voters = member.votersInDirectory();
-            store.requireSharedBy(round.history(), voters);
-            if (voters.size() == 1) { // no other member shows that this is the right directory
-                store.requireOneOf(member.index().archive().neededPacks().reversed().stream()
-                        .filter(pack -> pack.history().equals(round.history()))
-                        .limit(MAX_PROBES)
-                        .toList());
-            }
+            store.requireSharedBy(round.history(), member.votersInDirectory());
+            store.requireOneOf(member.index().archive().neededPacks().reversed().stream()
+                    .limit(MAX_PROBES)
+                    .toList());
             PackWriter.Encoded encoded = PackWriter.encode(nextId(round), round.history(), extents);
             store.put(encoded.command().pack(), encoded.bytes());
             verifyOrDelete(encoded.command().pack());

@@ -1,6 +1,5 @@
 package io.walnut.node.tier;
 
-import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.DamagedPackException;
@@ -15,6 +14,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -85,21 +85,39 @@ final class PackStore implements AutoCloseable {
         }
     }
 
-    /** Throws if all of these packs are missing, as they are from the empty mount point of a volume. */
+    /**
+     * Throws unless one of these packs can be read. With a wrong location, an empty mount point or a wrong key file, a new pack would
+     * become unreadable as soon as the mistake is corrected.
+     */
     void requireOneOf(List<Pack> packs) throws IOException {
+        IOException first = null;
+        boolean hasFailed = false;
         for (Pack pack : packs) {
             try (Closeable _ = request()) {
-                store.requireExists();
                 byte[] _ = store.get(pack.name(), 0, 1);
                 return;
-            } catch (MissingObjectException e) {
-                // A single lost pack must not stop archiving.
+            } catch (IOException e) {
+                // A single lost or refused pack must not stop archiving. During an outage, further requests would only
+                // take time.
+                if (!ArchiveUnavailableException.isDamage(e)) {
+                    if (hasFailed || pack.equals(packs.getLast())) {
+                        throw e;
+                    }
+                    hasFailed = true;
+                }
+                first = first == null ? e : first;
             }
         }
-        if (!packs.isEmpty()) {
-            throw new IOException(store + " lacks the earlier packs, such as "
-                    + packs.getFirst().name()
-                    + "; check that its volume is mounted. If they are lost, trim the logs past them");
+        if (first != null) {
+            throw new IOException(
+                    store + " lacks the earlier packs (" + first.getMessage()
+                            + "); check tier.location, and that its volume is mounted. If they are lost, trim the logs past them");
+        }
+    }
+
+    Optional<Instant> lastModified(String history, String fileName) throws IOException {
+        try (Closeable _ = request()) {
+            return store.lastModified(Pack.prefix(history) + fileName);
         }
     }
 

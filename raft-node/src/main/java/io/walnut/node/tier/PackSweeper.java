@@ -7,6 +7,7 @@ import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -31,7 +32,7 @@ final class PackSweeper {
     private final TierConfig config;
     private final SequencedSet<String> deletable = new LinkedHashSet<>();
 
-    /** When each stray object was first listed. */
+    /** When each stray object was stored, or else first listed. */
     private final Map<String, Long> straySinceMs = new HashMap<>();
 
     private long sweptMs;
@@ -92,6 +93,15 @@ final class PackSweeper {
         // A standby that takes over may have applied a command that this cluster never committed, and needs time to
         // copy its pack.
         straySinceMs.keySet().retainAll(unknown.keySet());
+        for (String name : unknown.keySet()) {
+            if (!straySinceMs.containsKey(name)) {
+                straySinceMs.put(
+                        name,
+                        store.lastModified(round.history(), name)
+                                .map(Instant::toEpochMilli)
+                                .orElse(round.nowMs()));
+            }
+        }
         unknown.forEach((name, id) -> {
             if (round.nowMs() - straySinceMs.merge(name, round.nowMs(), Math::min)
                     >= config.deleteDelay().toMillis()) {

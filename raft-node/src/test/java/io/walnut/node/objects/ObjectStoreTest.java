@@ -11,8 +11,11 @@ import java.lang.reflect.Method;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -63,6 +66,17 @@ class ObjectStoreTest {
             assertThat(store.get("f/whole")).isEmpty();
             assertThatThrownBy(() -> store.get("f/whole", 0, 1)).isInstanceOf(MissingObjectException.class);
             assertThatThrownBy(() -> store.get("f/../keys")).isInstanceOf(IllegalArgumentException.class);
+        }
+    }
+
+    @Test
+    void aDirectorySaysWhenAnObjectWasStored() throws IOException {
+        try (ObjectStore store = ObjectStores.encrypted(
+                new DirectoryObjectStore(directory), EncryptionKeys.create(directory.resolve("keys")))) {
+            assertThat(store.lastModified("f/a")).isEmpty();
+            store.put("f/a", new byte[1]);
+            Files.setLastModifiedTime(directory.resolve("f/a"), FileTime.fromMillis(5_000));
+            assertThat(store.lastModified("f/a")).contains(Instant.ofEpochSecond(5));
         }
     }
 

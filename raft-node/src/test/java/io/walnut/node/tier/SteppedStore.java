@@ -6,10 +6,12 @@ import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.objects.ObjectStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -18,6 +20,7 @@ import java.util.function.UnaryOperator;
 final class SteppedStore implements ObjectStore {
     final Map<String, byte[]> objects;
     final AtomicLong fetchedBytes = new AtomicLong();
+    final Map<String, Instant> modified = new ConcurrentHashMap<>();
     volatile String refused = "";
     volatile Hook hook = _ -> {};
     volatile UnaryOperator<byte[]> transfer = UnaryOperator.identity();
@@ -71,6 +74,11 @@ final class SteppedStore implements ObjectStore {
                 .toList();
         hook.at("during list");
         found.forEach(name -> names.accept(name.substring(folder.length() + 1)));
+    }
+
+    @Override
+    public Optional<Instant> lastModified(String name) throws IOException {
+        return Optional.ofNullable(modified.get(name));
     }
 
     @Override

@@ -22,7 +22,9 @@ import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +32,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class TierLeaderTest {
     private final TierSimulation sim = new TierSimulation(TierSimulation.SMALL);
@@ -176,6 +180,46 @@ class TierLeaderTest {
     }
 
     @Test
+    void theAgeOfAStrayOutlastsARestart() {
+        String stray = "packs/first/" + new PackId(0, 5).fileName();
+        Instant stored = Instant.ofEpochMilli(sim.nowMs);
+        sim.objects.put(stray, new byte[1]);
+        for (int restart = 0; restart < 3; restart++) {
+            assertThat(sim.objects).containsKey(stray);
+            TierSimulation.Leader restarted = sim.elect();
+            restarted.store.modified.put(stray, stored);
+            restarted.run();
+            sim.nowMs += TierSimulation.DELETE_DELAY.toMillis() / 2;
+        }
+        assertThat(sim.objects).isEmpty();
+    }
+
+    /** A store refuses to decrypt with a wrong key file, and is empty at a wrong location. A takeover changes the history. */
+    @ParameterizedTest
+    @CsvSource({"first, true", "first, false", "second, true", "second, false"})
+    void nothingIsArchivedWhileTheEarlierPacksCannotBeRead(String history, boolean wrongKey) throws IOException {
+        sim.append(2, a);
+        leader.archiveAll();
+        Map<String, byte[]> earlier = Map.copyOf(sim.objects);
+        sim.history = history;
+        TierSimulation.Leader mistaken = sim.elect();
+        if (wrongKey) {
+            mistaken.store.refused = Collections.max(earlier.keySet());
+        } else {
+            sim.objects.clear();
+        }
+        sim.append(2, b);
+        mistaken.archiveAll();
+        assertThat(sim.index.archive().extents(b).endOffset()).isZero();
+        assertThat(mistaken.problems.isUnavailable()).isTrue();
+
+        sim.objects.putAll(earlier);
+        sim.elect().archiveAll();
+        assertThat(sim.index.archive().extents(b).endOffset()).isEqualTo(4);
+        sim.assertReadable();
+    }
+
+    @Test
     void onlyOwnStraysOfPastTermsAreDeleted() {
         String stray = new PackId(0, 5).fileName();
         List<String> kept =
@@ -243,9 +287,11 @@ class TierLeaderTest {
 
     @Test
     void packThatTheStoreRefusesStopsNeitherArchivingNorRewriting() {
+        sim.append(1, sim.create("readable"));
+        leader.archiveAll();
         sim.append(2, a, b);
         leader.archiveAll();
-        Pack refused = archive.neededPacks().getFirst();
+        Pack refused = archive.neededPacks().getLast();
         leader.store.refused = refused.name();
         sim.append(2, a, b);
         leader.archiveAll();
