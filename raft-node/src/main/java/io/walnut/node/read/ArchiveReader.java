@@ -103,11 +103,12 @@ public final class ArchiveReader implements AutoCloseable {
         return Math.clamp(requestBytes * table.rows().size() / extent.length(), 1, MAX_REQUEST_BLOCKS);
     }
 
+    /** Leaves out the block for which the reader waits, which arrives sooner with a request of its own. */
     private void prefetch(ArchiveIndex index, Extent extent, List<ExtentTable.Row> rows, long fromOffset, long toOffset)
             throws ArchiveUnavailableException {
         SequencedMap<RangeCache.Range, RangeCache.RangeDecoder> blocks = new LinkedHashMap<>();
         for (ExtentTable.Row row : rows) {
-            if (row.batches().toOffset() > fromOffset && row.batches().fromOffset() < toOffset) {
+            if (row.batches().fromOffset() > fromOffset && row.batches().fromOffset() < toOffset) {
                 blocks.put(
                         range(index, extent, row.position(), row.length()),
                         bytes -> ArchiveBlock.decode(extent, row, bytes));

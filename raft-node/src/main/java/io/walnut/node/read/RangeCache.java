@@ -128,6 +128,9 @@ final class RangeCache implements AutoCloseable {
                         Math.min(deadlineNanos - System.nanoTime(), isRetry(fetch) ? timeoutNanos / 5 : waitNanos),
                         TimeUnit.NANOSECONDS);
                 value = take(fetch);
+                if (value == null && fetch.isDone()) { // a shared request has failed
+                    return get(range, decoder, patience);
+                }
             }
             if (value == null && patience == null) {
                 throw new ArchiveUnavailableException(
@@ -145,15 +148,22 @@ final class RangeCache implements AutoCloseable {
             throws InterruptedException {
         while (true) {
             Fetch known = find(range);
-            if (known != null && (known.value != null || !known.isDone() || known.ageNanos() < pauseNanos)) {
+            if (known != null
+                    && (known.value != null
+                            || !known.isDone()
+                            || (known.failure != null && known.ageNanos() < pauseNanos))) {
                 return known;
             }
-            if (hasRoom(range.heapBytes(), capacityBytes) || unread.isEmpty()) {
+            // Read-ahead must not keep out a range that is larger than the other half.
+            if (hasRoom(range.heapBytes(), capacityBytes) || unreadBytes <= prefetchBytes()) {
                 return start(range, decoder);
             }
             long leftNanos = deadlineNanos - System.nanoTime();
-            if (leftNanos <= 0 || known != null) {
+            if (known != null && known.failure != null) {
                 return known;
+            }
+            if (leftNanos <= 0) {
+                return null;
             }
             TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNanos, RETRY_PAUSE_NANOS));
         }
@@ -272,7 +282,8 @@ final class RangeCache implements AutoCloseable {
                 if (failure == null) {
                     decode(fetch, bytes, fetch.range.position - first.position);
                 } else {
-                    finish(fetch, null, failure);
+                    // A shared request may fail for its size or for another range, so each is tried again alone.
+                    finish(fetch, null, fetches.size() == 1 ? failure : null);
                 }
             }
             if (failure instanceof TimeoutException && !requests.remove(request)) {
@@ -301,8 +312,8 @@ final class RangeCache implements AutoCloseable {
     private synchronized void finish(Fetch fetch, @Nullable Object value, @Nullable Throwable failure) {
         fetch.value = value;
         fetch.failure = failure;
-        if (failure != null) {
-            lastFailed = fetch;
+        if (value == null) {
+            lastFailed = failure == null ? lastFailed : fetch;
             release(fetch);
         } else if (lastFailed != null && lastFailed.range.equals(fetch.range)) {
             lastFailed = null;

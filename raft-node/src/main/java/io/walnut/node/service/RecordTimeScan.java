@@ -15,6 +15,10 @@ import org.jspecify.annotations.Nullable;
 /** One search for a record by its own time. It reads only where the index cannot rule out a match. For one thread. */
 final class RecordTimeScan {
     private static final long PAGE_BYTES = 256 << 10;
+
+    /** Also limits the read-ahead in the archive. */
+    private static final long PAGE_RECORDS = 1024;
+
     private static final Duration TIMEOUT = Duration.ofSeconds(25);
 
     private final LogReplica replica;
@@ -76,7 +80,7 @@ final class RecordTimeScan {
         List<Runnable> borrowed = new ArrayList<>();
         try {
             RecordPage page = replica.read(
-                    log, new PageReader.Query(from, toOffset, Long.MAX_VALUE, PAGE_BYTES, null), borrowed::add);
+                    log, new PageReader.Query(from, toOffset, PAGE_RECORDS, PAGE_BYTES, null), borrowed::add);
             page.runs().forEach(run -> examine(run, from, enoughMs));
             return page.nextOffset();
         } catch (ServiceException.OutOfRange trimmed) {

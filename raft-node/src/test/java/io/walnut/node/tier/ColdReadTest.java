@@ -208,6 +208,39 @@ class ColdReadTest {
     }
 
     @Test
+    void blocksAreFetchedOneByOneIfLargerRequestsFail() throws IOException {
+        var refused = new AtomicInteger();
+        store.transfer = bytes -> {
+            if (bytes.length > 1_000) {
+                refused.incrementAndGet();
+                throw new IllegalStateException("too slow");
+            }
+            return bytes;
+        };
+        PageReader pages = sim.pages(store);
+        for (long offset = 0; offset < 200; offset++) {
+            var query = new PageReader.Query(offset, 220, 220, 1, null, false, LONG);
+            assertThat(pages.read(log, query)).isEqualTo(sim.modelPages().read(log, query));
+        }
+        assertThat(refused).hasPositiveValue();
+    }
+
+    /** The timeout is so long that the cache never takes a block for abandoned. */
+    @Test
+    void readAheadDoesNotKeepOutALargeBlock() throws IOException {
+        try (var large = new TierSimulation(TierSimulation.config(4 << 20, 64 << 10))) {
+            long id = large.create("large");
+            large.append(850, id);
+            large.elect().archiveAll();
+            PageReader pages = large.pages(large.reader(new SteppedStore(large.objects), 64 << 10, Duration.ofDays(1)));
+            assertThat(pages.read(id, new PageReader.Query(0, 1_700, 1_700, 1, null, false, LONG))
+                            .orElseThrow()
+                            .runs())
+                    .hasSize(1);
+        }
+    }
+
+    @Test
     void oneLogAmongAThousandCostsLessThanTwiceItsBytes() throws IOException {
         try (var large = new TierSimulation(TierSimulation.config(4 << 20, 1 << 20))) {
             long[] logs = IntStream.range(0, 1_000)
