@@ -66,7 +66,8 @@ public final class WalnutCli {
                     "walnut: " + LogLine.VARIABLE + " is '" + Printable.of(format) + "'; expected text or json");
             System.exit(ExitCode.USAGE);
         }
-        if (List.of("wal", "promote", "restore", "takeover", "cluster").contains(command(args))
+        if (List.of("wal", "promote", "restore", "takeover", "cluster", "backup")
+                        .contains(command(args))
                 && System.getenv(LOG_LEVEL) == null) {
             // The engine's info messages are meant for the log of a service. Here they would mix with the output.
             System.setProperty(LOG_LEVEL, "WARN");

@@ -148,6 +148,17 @@ class TieredBackupTest {
             Members.await(
                     "the new log is archived", () -> client.details("again").archivedEndOffset() == 5);
             assertThat(content(client, "again")).isEqualTo(records);
+            run(
+                    0,
+                    "backup",
+                    "restore-log",
+                    backups,
+                    "orders",
+                    "--as=rest",
+                    "--skip-to=3",
+                    "--endpoints",
+                    target.endpoints());
+            assertThat(content(client, "rest")).isEqualTo(records.subList(3, 5));
             assertThat(filesIn(tier.resolve("packs"))).containsExactly(own);
         }
     }

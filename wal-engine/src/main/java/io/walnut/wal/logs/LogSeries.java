@@ -1,5 +1,7 @@
 package io.walnut.wal.logs;
 
+import java.util.stream.IntStream;
+
 /**
  * The logs {@code name/0}, {@code name/1} and so on, up to the first missing number, as the creator of a command has seen them. The
  * command is rejected if they have changed since.
@@ -16,5 +18,15 @@ public record LogSeries(String name, long firstLogId, int count) {
 
     String logName(int number) {
         return count == 0 ? name : name + "/" + number;
+    }
+
+    /** Returns whether the logs are still as the creator of the command has seen them. */
+    public boolean isCurrent(LogIndex index) {
+        return index.describe(logName(0))
+                        .filter(first -> firstLogId == Command.ANY_LOG || first.id() == firstLogId)
+                        .isPresent()
+                && IntStream.range(1, count)
+                        .allMatch(number -> index.describe(logName(number)).isPresent())
+                && (count == 0 || index.describe(logName(count)).isEmpty());
     }
 }

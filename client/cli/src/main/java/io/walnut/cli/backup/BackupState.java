@@ -6,6 +6,7 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.read.AcceptedLossException;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
 import io.walnut.wal.logs.Command;
@@ -82,15 +83,16 @@ final class BackupState implements AutoCloseable {
         }
     }
 
-    private static boolean deletes(ByteBuffer command, LogInfo log) throws IOException {
+    private boolean deletes(ByteBuffer command, LogInfo log) throws IOException {
         return switch (BackupEntries.decode(command.duplicate())) {
             case Command.Delete(String name, long id) ->
                 name.equals(log.name()) && (id == Command.ANY_LOG || id == log.id());
             case Command.DeleteSeries(LogSeries series) ->
-                series.count() == 0
-                        ? series.name().equals(log.name())
-                        : IntStream.range(0, series.count())
-                                .anyMatch(number -> log.name().equals(series.name() + "/" + number));
+                series.isCurrent(logs())
+                        && (series.count() == 0
+                                ? series.name().equals(log.name())
+                                : IntStream.range(0, series.count())
+                                        .anyMatch(number -> log.name().equals(series.name() + "/" + number)));
             default -> false;
         };
     }
@@ -154,6 +156,12 @@ final class BackupState implements AutoCloseable {
         } catch (IOException e) {
             String message =
                     "cannot read offset " + offset + " of log '" + log.name() + "' from the backup: " + e.getMessage();
+            if (e instanceof PageReader.UnreadableException unreadable
+                    && Throwables.getCausalChain(e).stream()
+                            .anyMatch(cause -> cause instanceof AcceptedLossException
+                                    || cause instanceof BackupEntries.MissingEntryException)) {
+                message += ". To go on without these records, add --skip-to " + unreadable.endOffset;
+            }
             throw Throwables.getCausalChain(e).stream().anyMatch(DamagedBackupException.class::isInstance)
                     ? new DamagedBackupException(message)
                     : new IOException(message, e);

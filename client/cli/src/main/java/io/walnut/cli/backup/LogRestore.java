@@ -47,13 +47,22 @@ final class LogRestore {
         this.err = err;
     }
 
-    /** Returns the number of records that this run has copied. */
-    long run() throws IOException {
+    /** Returns the number of records that this run has copied. Those below {@code skipTo} that are not copied yet become a gap. */
+    long run(long skipTo) throws IOException {
         LogInfo log = source.info();
+        if (skipTo < 0 || skipTo > log.endOffset()) {
+            throw new IOException(
+                    "--skip-to is " + skipTo + "; expected an offset up to the end of the log, " + log.endOffset());
+        }
         RemoteImport target = reserve();
         applyStorageSettings();
         target.add(0, RecordPage.empty(log.startOffset()));
         long offset = walnut.trim(name, log.startOffset()).endOffset();
+        if (skipTo > offset) {
+            err.println("walnut: leaving out the offsets from " + offset + " to " + (skipTo - 1));
+            target.add(offset, RecordPage.empty(skipTo));
+            offset = skipTo;
+        }
         long records = 0;
         while (offset < log.endOffset()) {
             RecordPage page = backup.read(log, offset);

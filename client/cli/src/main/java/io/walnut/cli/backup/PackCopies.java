@@ -10,6 +10,7 @@ import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  * source never touch each other's objects, even in the same location. Closing deletes the copies unless {@link #keep} was called.
  */
 public final class PackCopies implements AutoCloseable {
+    private static final int VERIFY_BYTES = 4 << 20;
+
     /** Returns the verified content of a pack. */
     @FunctionalInterface
     public interface PackSource {
@@ -49,11 +52,26 @@ public final class PackCopies implements AutoCloseable {
         store = target;
         target.requireExists();
         err.println(Printable.of("walnut: copying " + amount + " to " + folder()));
+        if (location.get().keyFile().isEmpty()) {
+            err.println(
+                    "walnut: the copies are plaintext; to encrypt them, start again with --set tier.encryption.key-file=FILE");
+        }
         err.flush();
         for (Pack pack : packs) {
             byte[] content = source.read(pack);
             written.add(pack.ownedBy(history).name());
             target.put(written.getLast(), content);
+            verify(target, written.getLast(), content);
+        }
+    }
+
+    private static void verify(ObjectStore target, String name, byte[] content) throws IOException {
+        for (int at = 0; at < content.length; at += VERIFY_BYTES) {
+            byte[] stored = target.get(name, at, VERIFY_BYTES);
+            if (!Arrays.equals(stored, 0, stored.length, content, at, Math.min(content.length, at + VERIFY_BYTES))) {
+                throw new IOException(target + " returns other bytes for " + name
+                        + " than were stored; check the store, and try again");
+            }
         }
     }
 

@@ -48,6 +48,12 @@ final class RestoreLogCommand implements Callable<Integer> {
     @ParentCommand
     BackupCommand parent;
 
+    @Option(
+            names = "--skip-to",
+            paramLabel = "OFFSET",
+            description = "Leave out the records below this offset that are not restored yet, to get past lost ones.")
+    long skipTo;
+
     @Spec
     CommandSpec spec;
 
@@ -71,7 +77,7 @@ final class RestoreLogCommand implements Callable<Integer> {
             LogInfo source = state.logs().describe(log).orElseThrow();
             err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + state.index()));
             err.flush();
-            long records = new LogRestore(state, log, walnut, name, err).run();
+            long records = new LogRestore(state, log, walnut, name, err).run(skipTo);
             Map<String, @Nullable Object> row = new LinkedHashMap<>();
             row.put("log", name);
             row.put("backup", state.backup().id());

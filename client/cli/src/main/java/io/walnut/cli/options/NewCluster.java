@@ -103,6 +103,14 @@ public final class NewCluster {
                 "http.port",
                 Integer.toString(Math.max(member.peer().port(), member.client().port()) + 1));
         keys.putAll(settings);
+        // The files must also work in another working directory.
+        for (String key : List.of("tier.location", "tier.encryption.key-file")) {
+            keys.computeIfPresent(
+                    key,
+                    (_, path) -> path.matches("|none|~.*|.*:.*")
+                            ? path
+                            : Path.of(path).toAbsolutePath().toString());
+        }
         return keys;
     }
 
