@@ -44,6 +44,12 @@ final class BugTrial {
     /** Nothing is violated, but not every node was read to its end. */
     static final String NOT_CONCLUSIVE = "NOT_CONCLUSIVE";
 
+    /** The object store lacks an object that the cluster needs. */
+    static final String OBJECT_MISSING = "OBJECT_MISSING";
+
+    /** The object store keeps an object that the cluster does not need. */
+    static final String OBJECT_LEFT = "OBJECT_LEFT";
+
     /** A test has failed. */
     static final String TEST_FAILED = "TEST_FAILED";
 

@@ -5,6 +5,7 @@ import io.walnut.chaos.check.Violation;
 import io.walnut.chaos.cluster.Cluster;
 import io.walnut.chaos.fault.Fault;
 import io.walnut.chaos.fault.Faults;
+import io.walnut.chaos.run.ArchiveCheck;
 import io.walnut.chaos.run.ChaosRun;
 import io.walnut.chaos.run.ClusterBackends;
 import io.walnut.chaos.workload.Pace;
@@ -58,6 +59,7 @@ final class ChaosTrial {
                 signs(run),
                 run.verdict().violations().stream().map(Violation::toString).collect(Collectors.joining("\n"))
                         + run.brokenOff()
+                        + String.join("\n", run.exceededBounds())
                         + String.join("\n", run.damages()));
         System.exit(0); // whatever threads the clients of a failed run have left
     }
@@ -65,6 +67,12 @@ final class ChaosTrial {
     private static Set<String> signs(ChaosRun.Result run) {
         Set<String> signs = new TreeSet<>();
         run.verdict().counts().keySet().stream().map(Anomaly::name).forEach(signs::add);
+        if (run.exceededBounds().stream().anyMatch(text -> text.startsWith(ArchiveCheck.MISSING))) {
+            signs.add(BugTrial.OBJECT_MISSING);
+        }
+        if (run.exceededBounds().stream().anyMatch(text -> text.startsWith(ArchiveCheck.LEFT_BEHIND))) {
+            signs.add(BugTrial.OBJECT_LEFT);
+        }
         if (!run.damages().isEmpty()) {
             signs.add(BugTrial.DAMAGED);
         }

@@ -59,7 +59,7 @@ final class PlantedBugs {
     private PlantedBugs() {}
 
     static List<PlantedBug> all() {
-        return Stream.of(quiet(), services(), kafka(), processes(), namespaces(), harness(), engine(), node())
+        return Stream.of(quiet(), services(), kafka(), tiered(), processes(), namespaces(), harness(), engine(), node())
                 .flatMap(List::stream)
                 .toList();
     }
@@ -108,6 +108,21 @@ final class PlantedBugs {
                 bug("kafka-offset-not-stored", run, OFFSET_WENT_BACK),
                 bug("kafka-offset-off-by-one", run, PHANTOM_OFFSET),
                 bug("kafka-results-without-offsets", run, NOT_EXACTLY_ONCE));
+    }
+
+    /** In clusters that archive their logs. */
+    private static List<PlantedBug> tiered() {
+        Chaos run = QUIET.on("tiered").doing("catch-up");
+        Chaos wrongStore = run.with(3, 10, "store-wrong");
+        return List.of(
+                bug("pack-not-verified", FaultClass.OBJECT_STORE, wrongStore, BugTrial.OBJECT_MISSING),
+                bug("needed-pack-deleted", wrongStore, BugTrial.OBJECT_MISSING),
+                bug("unavailable-taken-for-trimmed", FaultClass.OBJECT_STORE, wrongStore, TRIMMED_TOO_EARLY),
+                bug(
+                        "stray-pack-kept",
+                        FaultClass.ARCHIVING_LEADER,
+                        run.with(3, 5, "archive-kill-after-upload"),
+                        BugTrial.OBJECT_LEFT));
     }
 
     /** In clusters to which nothing happens. */
