@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Prints what a million keys cost one node. docs/reference/performance.md has the command. */
+/** Prints what a million keys cost one node. Run it with {@code -Dtest=KeyBench}. */
 class KeyBench {
     private static final int KEYS = 1_000_000;
     private static final int CALLS = 10_000;
