@@ -34,7 +34,7 @@ final class ComparisonOptions {
     @Option(
             names = "--first-warm-up",
             paramLabel = "SECONDS",
-            description = "A higher limit for the warm-up of a new cluster.")
+            description = "A higher limit for the first load on a cluster, and for the row clients.")
     double firstWarmUp = 0;
 
     @Option(names = "--kills", paramLabel = "N", description = "Rounds of the row failover.")

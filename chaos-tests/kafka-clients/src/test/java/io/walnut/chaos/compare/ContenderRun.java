@@ -32,10 +32,6 @@ final class ContenderRun {
                 // Kafka's followers can take a second to start fetching a new topic, which would use up warm-up time.
                 driver.produce(1);
             }
-            if (cold && row.isSteady()) {
-                cold = false;
-                warmUpCluster(values);
-            }
             RoundLoad load = RowLoads.open(row, rate, driver, values, options.seconds);
             result = switch (row) {
                 case START_UP -> startUp(load, beforeStart);
@@ -47,16 +43,6 @@ final class ContenderRun {
             cluster.deleteTopic(topic);
         }
         return result;
-    }
-
-    /** Code that runs once per request gets hot only with many small requests. Large ones would keep the compilers busy for minutes. */
-    private void warmUpCluster(SampleValues values) throws Exception {
-        String topic = cluster.createTopic(ComparisonRow.CLIENTS);
-        try (ClientDriver driver = cluster.driver(topic, ComparisonRow.CLIENTS, values)) {
-            RoundLoad load = RowLoads.open(ComparisonRow.CLIENTS, 0, driver, values, options.seconds);
-            new TopicRounds(ComparisonRow.CLIENTS, topic, load).warmUp(Math.max(options.firstWarmUp, options.warmUp));
-        }
-        cluster.deleteTopic(topic);
     }
 
     private RowMeasurement startUp(RoundLoad appends, ProcessorTime before) throws Exception {
@@ -104,7 +90,7 @@ final class ContenderRun {
         }
 
         RowMeasurement measure(int rate) throws Exception {
-            warmUp(warmUpLimit());
+            warmUp();
             int leader = cluster.leader(topic);
             List<Long> pids = cluster.pids(leader);
             System.err.println(
@@ -124,8 +110,8 @@ final class ContenderRun {
                     stable ? "" : "the leader changed, or a replica fell out of sync");
         }
 
-        void warmUp(double limitSeconds) throws Exception {
-            var rule = new WarmUpRule(limitSeconds);
+        private void warmUp() throws Exception {
+            var rule = new WarmUpRule(warmUpLimit());
             ProcessorTime time;
             do {
                 time = round(Math.min(1, options.seconds), cluster.pids(0));
@@ -136,6 +122,13 @@ final class ContenderRun {
         private double warmUpLimit() {
             if (row == ComparisonRow.MEMORY) {
                 return 0;
+            }
+            // Code that runs once per request gets hot only with many small requests, which the row "clients" is the
+            // first to send.
+            boolean first = cold || row == ComparisonRow.CLIENTS;
+            cold = false;
+            if (first) {
+                return Math.max(options.firstWarmUp, options.warmUp);
             }
             return row == ComparisonRow.FIXED_RATE ? options.warmUp / options.rates.size() : options.warmUp;
         }
