@@ -97,8 +97,7 @@ final class PackStore implements AutoCloseable {
                 byte[] _ = store.get(pack.name(), 0, 1);
                 return;
             } catch (IOException e) {
-                // A single lost or refused pack must not stop archiving. During an outage, further requests would only
-                // take time.
+                // A single lost or refused pack must not stop archiving. A second failure means an outage.
                 if (!ArchiveUnavailableException.isDamage(e)) {
                     if (hasFailed || pack.equals(packs.getLast())) {
                         throw e;

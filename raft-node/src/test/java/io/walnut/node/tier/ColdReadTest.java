@@ -33,10 +33,11 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ColdReadTest {
     private static final Duration LONG = Duration.ofMinutes(1);
+    private static final long SMALL_CACHE_BYTES = 12_000;
 
     private final TierSimulation sim = new TierSimulation(TierSimulation.SMALL);
     private final SteppedStore store = new SteppedStore(sim.objects);
@@ -90,8 +91,8 @@ class ColdReadTest {
 
     /** With the small cache, each block has a request of its own. */
     @ParameterizedTest
-    @CsvSource({"12000, 15", "32000000, 5"})
-    void wrongBytesOrAFailureAtAnyRequestNeverReachTheReader(long cacheBytes, int requests) throws IOException {
+    @ValueSource(longs = {SMALL_CACHE_BYTES, 32 << 20})
+    void wrongBytesOrAFailureAtAnyRequestNeverReachTheReader(long cacheBytes) throws IOException {
         List<UnaryOperator<byte[]>> faults =
                 List.of(SteppedStore::flipped, bytes -> Arrays.copyOf(bytes, bytes.length - 1), _ -> {
                     throw new IllegalStateException("injected");
@@ -101,12 +102,14 @@ class ColdReadTest {
             responses.add(bytes);
             return bytes;
         };
-        List<RecordPage.Run> expected = TierSimulation.readAll(sim.pages(sim.reader(store, cacheBytes, LONG)), log);
-        assertThat(responses).hasSizeGreaterThan(requests);
+        List<RecordPage.Run> expected =
+                TierSimulation.readAll(sim.pages(sim.reader(store, SMALL_CACHE_BYTES, LONG)), log);
+        assertThat(responses).hasSizeGreaterThan(15);
         for (UnaryOperator<byte[]> fault : faults) {
             for (byte[] response : responses) {
-                // Blocks that have failed together are tried again one by one.
-                store.transfer = bytes -> Bytes.indexOf(response, bytes) >= 0 ? fault.apply(bytes) : bytes;
+
+                store.transfer = bytes ->
+                        Arrays.equals(bytes, response) ? fault.apply(bytes) : withFaultyPart(bytes, response, fault);
                 try (var reader = new ArchiveReader(store, cacheBytes, LONG)) {
                     assertThatThrownBy(() -> TierSimulation.readAll(sim.pages(reader), log))
                             .hasCauseInstanceOf(ArchiveUnavailableException.class);
@@ -253,6 +256,16 @@ class ColdReadTest {
             long bytes = large.model.details("log500").orElseThrow().bytes();
             assertThat(counted.fetchedBytes.get()).isBetween(bytes, bytes * 3 / 2);
         }
+    }
+
+    /** Which blocks share a request depends on timing, so a fault follows its block. */
+    private static byte[] withFaultyPart(byte[] response, byte[] part, UnaryOperator<byte[]> fault) {
+        int at = Bytes.indexOf(response, part);
+        if (at >= 0) {
+            byte[] faulty = fault.apply(part);
+            System.arraycopy(faulty, 0, response, at + part.length - faulty.length, faulty.length);
+        }
+        return response;
     }
 
     private static PageReader.Query one(long offset, @Nullable Duration patience) {

@@ -240,7 +240,6 @@ final class PendingFetch {
 
     /** Returns whether there is room for another page. Only the first batch of a response may exceed the client's limits. */
     private boolean addPage(Part part, LogInfo log, long toOffset) throws ServiceException, IOException {
-
         int room =
                 Math.min(maxBytes - bytes, Math.max(0, part.wanted.partitionMaxBytes()) - part.records.sizeInBytes());
         if (room <= 0 && bytes > 0) {
