@@ -10,7 +10,6 @@ import java.util.Arrays;
 import java.util.Optional;
 import java.util.ServiceLoader;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Compresses a batch before it enters the Raft log, so that it takes less space on all disks and between the nodes. No batch of
@@ -20,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  *  0 u8 | codec u8 | original length u32, little endian | compressed bytes
  * </pre>
  *
- * <p>With the codec 75, the compressed bytes are a record batch of Kafka, as its producer sent it.
+ * <p>With the codec 76, all the stored bytes are a record batch of Kafka, as its producer sent it, compressed or not. The header replaces
+ * the first bytes of the batch's base offset, which has no meaning before the append, and has the length 0.
  */
 public final class BatchCompression {
     private static final int HEADER_BYTES = 1 + 1 + 4;
@@ -28,7 +28,7 @@ public final class BatchCompression {
     private static final int LARGEST_BYTES = 16 << 20;
     private static final int ZSTD_LEVEL = 3;
 
-    private static final byte KAFKA = 75;
+    private static final byte KAFKA = 76;
 
     private static final Supplier<Optional<KafkaBatchDecoder>> KAFKA_DECODER = Suppliers.memoize(
             () -> ServiceLoader.load(KafkaBatchDecoder.class, KafkaBatchDecoder.class.getClassLoader())
@@ -60,27 +60,34 @@ public final class BatchCompression {
         }
     }
 
-    /** Returns the stored form of a Kafka batch whose records take {@code originalLength} bytes as a {@code RecordBatch}. */
-    public static ByteBuffer wrapKafkaBatch(ByteBuffer kafkaBatch, int originalLength) {
-        return ByteBuffer.allocate(HEADER_BYTES + kafkaBatch.remaining())
-                .order(ByteOrder.LITTLE_ENDIAN)
-                .put((byte) 0)
-                .put(KAFKA)
-                .putInt(originalLength)
-                .put(kafkaBatch.duplicate())
-                .flip();
+    /** Turns a Kafka batch into its stored form, in place. */
+    public static ByteBuffer markKafkaBatch(ByteBuffer kafkaBatch) {
+        kafkaBatch.slice().put((byte) 0).put(KAFKA).putInt(0);
+        return kafkaBatch.asReadOnlyBuffer();
     }
 
-    /** Returns a view of the Kafka batch in a stored batch, or null if it has another form. */
-    public static @Nullable ByteBuffer kafkaBatch(ByteBuffer stored) {
+    /** Returns whether a stored batch is a Kafka batch. Its base offset is then not valid. */
+    public static boolean isKafkaBatch(ByteBuffer stored) {
         int at = stored.position();
-        return stored.remaining() > HEADER_BYTES && stored.get(at) == 0 && stored.get(at + 1) == KAFKA
-                ? stored.slice(at + HEADER_BYTES, stored.remaining() - HEADER_BYTES)
-                : null;
+        return stored.remaining() > HEADER_BYTES && stored.get(at) == 0 && stored.get(at + 1) == KAFKA;
     }
 
-    /** Returns the encoded {@code RecordBatch} that the checksum of a stored batch covers. */
-    public static ByteBuffer expand(ByteBuffer stored) throws IOException {
+    /**
+     * Returns the records of a stored batch. A Kafka batch is verified and gets a new checksum. Any other keeps {@code storedCrc32c}, which
+     * the reader must verify.
+     */
+    public static PlainBatch expand(ByteBuffer stored, int storedCrc32c) throws IOException {
+        if (!isKafkaBatch(stored)) {
+            return new PlainBatch(decompress(stored), storedCrc32c);
+        }
+        return KAFKA_DECODER
+                .get()
+                .orElseThrow(() -> new IOException(
+                        "this batch is stored as a Kafka producer sent it; add io.walnut:walnut-kafka to the class path"))
+                .decode(stored, LARGEST_BYTES);
+    }
+
+    private static ByteBuffer decompress(ByteBuffer stored) throws IOException {
         if (stored.remaining() < HEADER_BYTES || stored.get(stored.position()) != 0) {
             return stored;
         }
@@ -92,13 +99,6 @@ public final class BatchCompression {
                     "a compressed batch has the length " + length + "; expected at most " + LARGEST_BYTES);
         }
         byte[] source = copy(in);
-        if (codec == KAFKA) {
-            return KAFKA_DECODER
-                    .get()
-                    .orElseThrow(() -> new IOException(
-                            "a Kafka producer has compressed this batch; add io.walnut:walnut-kafka to the class path"))
-                    .decode(ByteBuffer.wrap(source), LARGEST_BYTES);
-        }
         byte[] batch = new byte[length];
         if (!Codec.decompress(codec, source, source.length, batch, length)) {
             throw new IOException("a batch cannot be decompressed with codec " + codec);

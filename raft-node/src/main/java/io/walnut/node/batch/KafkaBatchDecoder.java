@@ -6,8 +6,9 @@ import java.nio.ByteBuffer;
 /** Reads the batches that are stored as a Kafka producer sent them. The module {@code walnut-kafka} provides this service. */
 public interface KafkaBatchDecoder {
     /**
-     * Returns the records as an encoded {@code RecordBatch}. The stored checksum covers the result, so every version must return the
-     * same bytes.
+     * Verifies a batch and translates it. Members compare hashes of the result, so every version must return the same bytes.
+     *
+     * @param maxBytes the limit for the decompressed records
      */
-    ByteBuffer decode(ByteBuffer kafkaBatch, int maxBytes) throws IOException;
+    PlainBatch decode(ByteBuffer kafkaBatch, int maxBytes) throws IOException;
 }

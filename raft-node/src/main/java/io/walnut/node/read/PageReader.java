@@ -1,6 +1,7 @@
 package io.walnut.node.read;
 
 import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.batch.RecordPage.Run;
 import io.walnut.node.pack.ArchivedBatch;
@@ -45,7 +46,7 @@ public final class PageReader {
      * @param toOffset above {@code fromOffset}, and not beyond the end of the log
      * @param maxBytes of the batches that are examined, whether their records match or not
      * @param filter null for all records
-     * @param keepsKafkaBatches whether a batch that a Kafka producer compressed stays in its stored form, if all its records are wanted
+     * @param keepsKafkaBatches whether a batch in Kafka's encoding stays in that form, if all its records are wanted
      * @param patience how long to wait for a request to the archive before returning a page without records; null to wait for its outcome
      */
     public record Query(
@@ -255,14 +256,9 @@ public final class PageReader {
                 Content item = contents.read(number);
                 int gaps = removed.within(batch.baseOffset(), batch.endOffset()).size();
                 boolean uncut = query.filter == null && gaps == 0;
-                boolean asStored =
-                        uncut && query.keepsKafkaBatches && BatchCompression.kafkaBatch(item.bytes()) != null;
-                Run whole = new Run(
-                        batch.baseOffset(),
-                        batch.count(),
-                        batch.timestampMs(),
-                        asStored ? item.bytes() : BatchCompression.expand(item.bytes()),
-                        item.crc32c());
+                Run whole = uncut && query.keepsKafkaBatches && BatchCompression.isKafkaBatch(item.bytes())
+                        ? new Run(batch.baseOffset(), batch.count(), batch.timestampMs(), item.bytes(), item.crc32c())
+                        : expand(batch, item);
                 if (bytes > 0 && bytes + whole.bytes().remaining() > query.maxBytes) {
                     break;
                 }
@@ -287,6 +283,11 @@ public final class PageReader {
             next = skipGap(removed, next, query);
         }
         return new RecordPage(runs, removed.within(query.fromOffset, next), next);
+    }
+
+    private static Run expand(BatchLocation batch, Content stored) throws IOException {
+        PlainBatch plain = BatchCompression.expand(stored.bytes(), stored.crc32c());
+        return new Run(batch.baseOffset(), batch.count(), batch.timestampMs(), plain.records(), plain.crc32c());
     }
 
     /**

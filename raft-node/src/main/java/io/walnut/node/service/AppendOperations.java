@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import com.codahale.metrics.Timer;
 import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.TracedAppend;
@@ -315,10 +316,9 @@ public final class AppendOperations {
         LogInfo log = use.log();
         LogPolicy policy = use.policy();
         NewBatch.Transcoder transcoder = batch.transcoder();
-        NewBatch.Transcoded plain = transcoder == null
-                ? new NewBatch.Transcoded(batch.records(), batch.crc32c(), false)
-                : transcoder.transcode(policy, limits.batchBytes());
-        RecordTimes times = new BatchCheck(limits, policy).check(plain.records(), batch.count(), plain.crc32c());
+        Checked checked = transcoder == null
+                ? check(new PlainBatch(batch.records(), batch.crc32c()), batch.count(), policy)
+                : check(batch, transcoder.open(policy, limits.batchBytes()), policy);
         NewBatch.Stamp producer = batch.producer();
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
@@ -347,29 +347,40 @@ public final class AppendOperations {
                 producer == null ? 0 : producer.epoch(),
                 producer == null ? 0 : producer.sequence(),
                 batch.count(),
-                plain.crc32c(),
-                stored(batch, plain, policy),
+                checked.crc32c,
+                checked.stored,
                 condition(batch),
                 batch.writerEpoch(),
                 producer != null && producer.transactional(),
-                replica.stateVersion() >= LogIndex.FILES_VERSION ? times : RecordTimes.UNKNOWN,
-                keys.checks(call, batch, plain.records(), log, policy));
+                replica.stateVersion() >= LogIndex.FILES_VERSION ? checked.times : RecordTimes.UNKNOWN,
+                checked.plain == null ? KeyChecks.NONE : keys.checks(call, batch, checked.plain, log, policy));
     }
 
-    private ByteBuffer stored(NewBatch batch, NewBatch.Transcoded plain, LogPolicy policy) {
-        if (plain.keepsOriginal() && policy.codec() == 0 && canStoreKafkaBatches()) {
-            ByteBuffer original = BatchCompression.wrapKafkaBatch(
-                    batch.records(), plain.records().remaining());
-            if (original.remaining() <= limits.batchBytes()) {
-                return original;
-            }
+    /** @param plain the records in Walnut's encoding; null if they were not translated */
+    private record Checked(ByteBuffer stored, int crc32c, RecordTimes times, @Nullable ByteBuffer plain) {}
+
+    private Checked check(PlainBatch batch, int count, LogPolicy policy) throws ServiceException {
+        RecordTimes times = new BatchCheck(limits, policy).check(batch.records(), count, batch.crc32c());
+        ByteBuffer stored = BatchCompression.compress(batch.records().asReadOnlyBuffer(), policy.codec());
+        return new Checked(stored, batch.crc32c(), times, batch.records());
+    }
+
+    private Checked check(NewBatch batch, NewBatch.KafkaRecords kafka, LogPolicy policy) throws ServiceException {
+        NewBatch.Summary summary =
+                policy.codec() == 0 && batch.sizeBytes() <= limits.batchBytes() ? kafka.inspect() : null;
+        if (summary == null || !canStoreKafkaBatches(summary.compressed())) {
+            return check(kafka.transcode(), batch.count(), policy);
         }
-        return BatchCompression.compress(plain.records().asReadOnlyBuffer(), policy.codec());
+        // The keys of a compacted log are fingerprinted, and near a limit only the translation decides.
+        ByteBuffer plain = policy.compactByKey() || !new BatchCheck(limits, policy).isWithinLimits(summary)
+                ? check(kafka.transcode(), batch.count(), policy).plain
+                : null;
+        return new Checked(BatchCompression.markKafkaBatch(batch.records()), summary.crc32c(), summary.times(), plain);
     }
 
     /** Older releases cannot read such batches. While the cluster cannot switch, appends go on in Walnut's own encoding. */
-    private boolean canStoreKafkaBatches() {
-        if (replica.stateVersion() < LogIndex.VERSION && System.nanoTime() - nextUpgradeNanos >= 0) {
+    private boolean canStoreKafkaBatches(boolean worthAnUpgrade) {
+        if (worthAnUpgrade && replica.stateVersion() < LogIndex.VERSION && System.nanoTime() - nextUpgradeNanos >= 0) {
             nextUpgradeNanos = System.nanoTime() + UPGRADE_RETRY_NANOS;
             try {
                 leader.requireStateVersion(LogIndex.VERSION);

@@ -80,6 +80,13 @@ final class BatchCheck {
         return new RecordTimes(highestMs, usesAppendTime);
     }
 
+    /** Returns true only if the translation of a Kafka batch would pass {@link #check}. */
+    boolean isWithinLimits(NewBatch.Summary batch) {
+        return batch.plainBytes() <= maxBatchBytes
+                && batch.largestRecordBytes() <= maxRecordBytes
+                && (policy.maxRecordBytes() <= 0 || batch.largestRecordBytes() <= policy.maxRecordBytes());
+    }
+
     /**
      * Checks a producer stamp as strictly as the index of the named logs does. If one stamp in an entry is malformed, the index
      * rejects the whole entry, including the batches of other clients.

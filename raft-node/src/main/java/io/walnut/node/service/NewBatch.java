@@ -1,8 +1,10 @@
 package io.walnut.node.service;
 
+import io.walnut.node.batch.PlainBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.RecordTimes;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param expectedOffset the offset that the first record must get
  * @param writerEpoch {@link Command#NO_EPOCH} for none
  * @param traceparent the W3C trace context of the client, or empty
- * @param transcoder set if {@code records} is a batch of Kafka, which contains its own checksum. {@code crc32c} is then ignored
+ * @param transcoder set if {@code records} is a batch of Kafka, which contains its own checksum. {@code crc32c} is then ignored,
+ *     and the service may overwrite the batch's base offset
  */
 public record NewBatch(
         String log,
@@ -66,17 +69,28 @@ public record NewBatch(
         return keys.idempotencyKey != null || keys.conditionKey != null;
     }
 
-    /** Converts a batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */
+    /** Opens a Kafka batch. It runs after the checks of permissions and quotas, so that a batch that waits is still compressed. */
     public interface Transcoder {
-        Transcoded transcode(LogPolicy policy, int maxBytes) throws ServiceException;
+        KafkaRecords open(LogPolicy policy, int maxBytes);
+    }
+
+    /** The records of a Kafka batch. Both methods verify the batch. */
+    public interface KafkaRecords {
+        /** Returns null if the batch should not be stored as it was sent. */
+        @Nullable
+        Summary inspect() throws ServiceException;
+
+        PlainBatch transcode() throws ServiceException;
     }
 
     /**
-     * The records of a Kafka batch as an encoded {@code RecordBatch}.
+     * What is needed to append a Kafka batch without translating it.
      *
-     * @param keepsOriginal whether the batch should be stored as it was sent
+     * @param crc32c the checksum in the batch
+     * @param largestRecordBytes the highest size of a record's key, value and headers together
+     * @param plainBytes an upper bound for the length of the translation
      */
-    public record Transcoded(ByteBuffer records, int crc32c, boolean keepsOriginal) {}
+    public record Summary(int crc32c, boolean compressed, RecordTimes times, int largestRecordBytes, long plainBytes) {}
 
     /**
      * Identifies a batch among those of its producer.

@@ -119,7 +119,7 @@ public final class ReadOperations {
     }
 
     /**
-     * Like {@link #fetch}, but stops at an offset, and leaves whole batches that a Kafka producer has compressed in their stored form.
+     * Like {@link #fetch}, but stops at an offset, and does not translate whole batches that are stored as a Kafka producer sent them.
      * {@link BatchCompression} recognises and expands these.
      *
      * @param patience after this long a wait for the archive, the page ends at {@code fromOffset}, and a later call gets the records

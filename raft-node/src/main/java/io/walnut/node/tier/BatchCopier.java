@@ -92,11 +92,10 @@ final class BatchCopier {
     }
 
     private static boolean isIntact(Command.AppendItem item) throws IOException {
-        ByteBuffer kafka = BatchCompression.kafkaBatch(item.bytes());
-        if (kafka == null) {
-            return PackWriter.crc32c(BatchCompression.expand(item.bytes())) == item.crc32c();
+        if (!BatchCompression.isKafkaBatch(item.bytes())) {
+            return PackWriter.crc32c(BatchCompression.expand(item.bytes(), item.crc32c()).records()) == item.crc32c();
         }
-        ByteBuffer rest = kafka.slice().position(KAFKA_CRC_AT);
+        ByteBuffer rest = item.bytes().slice().position(KAFKA_CRC_AT);
         return rest.getInt() == PackWriter.crc32c(rest);
     }
 }

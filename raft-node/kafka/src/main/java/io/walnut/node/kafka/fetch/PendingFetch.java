@@ -258,7 +258,7 @@ final class PendingFetch {
                 return true;
             }
             var out = new KafkaBatchWriter(request.body().version(), request.responseBuffers());
-            long next = out.add(page, room);
+            long next = out.write(page, room);
             int added = out.size();
             if (added > room && bytes > 0) {
                 out.discard();
@@ -267,7 +267,11 @@ final class PendingFetch {
             }
             bytes += added;
             part.nextOffset = next;
-            part.records.add(out.records().buffer());
+            out.parts().forEach(part.records::add);
+            if (out.viewBytes() > 0) {
+                request.responseBuffers().keep(borrowed, out.viewBytes());
+                borrowed.clear();
+            }
             part.response.setRecords(part.records);
             return next >= toOffset || added <= room / 2;
         } finally {

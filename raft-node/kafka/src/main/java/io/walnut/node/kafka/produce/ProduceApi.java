@@ -138,7 +138,7 @@ public final class ProduceApi {
                 OptionalLong.empty(),
                 Command.NO_EPOCH,
                 "",
-                (policy, maxBytes) -> KafkaBatchReader.transcode(
+                (policy, maxBytes) -> new KafkaBatchReader(
                         bytes,
                         new KafkaBatchReader.Rules(!settings.logAppendTime(), policy.compactByKey(), maxBytes),
                         index -> markInvalid(response, index)),

@@ -1,33 +1,37 @@
 package io.walnut.node.kafka.records;
 
 import io.walnut.node.batch.KafkaBatchDecoder;
+import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.record.BatchWriter;
-import io.walnut.wal.record.Header;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import java.util.function.IntConsumer;
 import java.util.zip.CRC32C;
 import org.apache.kafka.common.errors.UnsupportedCompressionTypeException;
 import org.apache.kafka.common.record.internal.CompressionType;
-import org.apache.kafka.common.record.internal.DefaultRecord;
 import org.apache.kafka.common.record.internal.DefaultRecordBatch;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.utils.internals.BufferSupplier;
 import org.apache.kafka.common.utils.internals.ByteUtils;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Converts Kafka's batches into Walnut's. Kafka's classes and Snappy allocate whatever a batch announces, so this class checks those
- * lengths first.
+ * Checks one batch of Kafka, and converts it into Walnut's encoding. Kafka's classes and Snappy allocate whatever a batch announces, so this
+ * class checks those lengths first. For one thread.
  */
-public final class KafkaBatchReader implements KafkaBatchDecoder {
-    private static final int MAX_HEADERS = io.walnut.client.Record.MAX_HEADERS;
+public final class KafkaBatchReader implements NewBatch.KafkaRecords {
+    /** A smaller batch without compression is translated, because Kafka's header would take too much of its space. */
+    private static final int SMALLEST_KEPT_BYTES = 4 << 10;
+
+    // How much longer a record and a header can be in Walnut's encoding.
+    private static final int MAX_RECORD_GROWTH_BYTES = 16;
+    private static final int MAX_HEADER_GROWTH_BYTES = 8;
 
     /** About how much longer a record is in Walnut's encoding, where it has its whole time. */
     private static final int RECORD_GROWTH_BYTES = 8;
@@ -37,7 +41,13 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
 
     private static final long SNAPPY_MAGIC = 0x82534E4150505900L;
     private static final int SNAPPY_HEADER_BYTES = 16;
-    private static final char REPLACEMENT_CHARACTER = 0xFFFD;
+
+    private final ByteBuffer bytes;
+    private final DefaultRecordBatch batch;
+    private final long baseTimeMs;
+    private final Rules rules;
+    private final IntConsumer onMissingKey;
+    private @Nullable ByteBuffer uncompressed;
 
     /**
      * How to convert a batch.
@@ -47,13 +57,34 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
      */
     public record Rules(boolean keepsTimes, boolean needsKeys, int maxBytes) {}
 
-    @Override
-    public ByteBuffer decode(ByteBuffer kafkaBatch, int maxBytes) throws IOException {
-        try {
-            return transcode(kafkaBatch, new Rules(true, false, maxBytes)).records();
-        } catch (ServiceException e) {
-            throw new IOException(e.getMessage(), e);
+    /** Translates stored batches for the readers that need Walnut's encoding. */
+    public static final class Decoder implements KafkaBatchDecoder {
+        public Decoder() {}
+
+        @Override
+        public PlainBatch decode(ByteBuffer kafkaBatch, int maxBytes) throws IOException {
+            ByteBuffer copy = ByteBuffer.allocate(kafkaBatch.remaining())
+                    .put(kafkaBatch.duplicate())
+                    .flip();
+            try {
+                return new KafkaBatchReader(copy, new Rules(true, false, maxBytes), _ -> {}).transcode();
+            } catch (ServiceException e) {
+                throw new IOException(e.getMessage(), e);
+            }
         }
+    }
+
+    /**
+     * Creates a reader for the one batch in a buffer, which must have an accessible array.
+     *
+     * @param onMissingKey gets the index of each record that lacks a required key, before {@link #transcode} refuses the batch
+     */
+    public KafkaBatchReader(ByteBuffer bytes, Rules rules, IntConsumer onMissingKey) {
+        this.bytes = bytes.slice();
+        this.batch = header(bytes);
+        this.baseTimeMs = batch.baseTimestamp();
+        this.rules = rules;
+        this.onMissingKey = onMissingKey;
     }
 
     /** Returns a view of the first batch in a buffer, which must have the current format. */
@@ -61,41 +92,81 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
         return (DefaultRecordBatch) MemoryRecords.readableRecords(bytes.slice()).firstBatch();
     }
 
-    /** Checks and converts the one batch in a buffer. */
-    public static NewBatch.Transcoded transcode(ByteBuffer bytes, Rules rules) throws ServiceException {
-        return transcode(bytes, rules, _ -> {});
-    }
-
-    /** Also reports the index of each record that lacks a required key, before it refuses the batch. */
-    public static NewBatch.Transcoded transcode(ByteBuffer bytes, Rules rules, IntConsumer onMissingKey)
-            throws ServiceException {
-        DefaultRecordBatch batch = header(bytes);
-        try {
-            ByteBuffer body = bytes.slice()
-                    .position(DefaultRecordBatch.RECORD_BATCH_OVERHEAD)
-                    .slice();
-            ByteBuffer records = convert(
-                    batch, batch.isCompressed() ? decompress(batch, body, rules.maxBytes) : body, rules, onMissingKey);
-            CRC32C crc = new CRC32C();
-            crc.update(records.duplicate());
-            // Last, so that the new checksum cannot cover bytes that were altered after this check.
-            requireChecksum(batch);
-            return new NewBatch.Transcoded(records, (int) crc.getValue(), batch.isCompressed() && rules.keepsTimes);
-        } catch (ServiceException e) {
-            requireChecksum(batch);
-            throw e;
-        } catch (IOException | RuntimeException e) {
-            requireChecksum(batch);
-            throw ServiceException.invalid("the batch is malformed: " + e);
+    @Override
+    public NewBatch.@Nullable Summary inspect() throws ServiceException {
+        if (!rules.keepsTimes) {
+            return null;
         }
+        ByteBuffer body = uncompressed();
+        // Compaction and the index of keys would translate each batch of a compacted log again.
+        if (!batch.isCompressed() && (rules.needsKeys || bytes.remaining() < SMALLEST_KEPT_BYTES)) {
+            return null;
+        }
+        requireChecksum();
+        var record = new KafkaRecordParser(body);
+        long highestMs = Long.MIN_VALUE;
+        boolean usesAppendTime = false;
+        int largestBytes = 0;
+        long growthBytes = 0;
+        while (record.next()) {
+            long timeMs = timeMs(record);
+            highestMs = Math.max(highestMs, timeMs);
+            usesAppendTime |= timeMs == BatchWriter.BATCH_TIME;
+            largestBytes = Math.max(largestBytes, record.contentBytes());
+            growthBytes += MAX_RECORD_GROWTH_BYTES + MAX_HEADER_GROWTH_BYTES * record.headerCount();
+        }
+        checkCount(record.count());
+        return new NewBatch.Summary(
+                (int) batch.checksum(),
+                batch.isCompressed(),
+                new RecordTimes(highestMs, usesAppendTime),
+                largestBytes,
+                body.remaining() + growthBytes);
     }
 
-    private static void requireChecksum(DefaultRecordBatch batch) throws ServiceException {
+    @Override
+    public PlainBatch transcode() throws ServiceException {
+        ByteBuffer body = uncompressed();
+        ByteBuffer records;
+        try {
+            records = convert(body);
+        } catch (ServiceException e) {
+            requireChecksum();
+            throw e;
+        }
+        CRC32C crc = new CRC32C();
+        crc.update(records.duplicate());
+        // Last, so that the new checksum cannot cover bytes that were altered after this check.
+        requireChecksum();
+        return new PlainBatch(records, (int) crc.getValue());
+    }
+
+    private void requireChecksum() throws ServiceException {
         if (!batch.isValid()) {
             throw ServiceException.of(
                     ServiceException.Code.CHECKSUM_MISMATCH,
                     "the batch does not have the CRC32C that its producer computed");
         }
+    }
+
+    private ByteBuffer uncompressed() throws ServiceException {
+        if (uncompressed == null) {
+            ByteBuffer body = bytes.slice(
+                    DefaultRecordBatch.RECORD_BATCH_OVERHEAD,
+                    bytes.remaining() - DefaultRecordBatch.RECORD_BATCH_OVERHEAD);
+            try {
+                ByteBuffer records = batch.isCompressed() ? decompress(batch, body, rules.maxBytes) : body;
+                checkLength(records.remaining(), rules.maxBytes);
+                uncompressed = records;
+            } catch (ServiceException e) {
+                requireChecksum();
+                throw e;
+            } catch (IOException | RuntimeException e) {
+                requireChecksum();
+                throw ServiceException.invalid("the batch is malformed: " + e);
+            }
+        }
+        return uncompressed;
     }
 
     private static ByteBuffer decompress(DefaultRecordBatch batch, ByteBuffer body, int maxBytes)
@@ -141,74 +212,37 @@ public final class KafkaBatchReader implements KafkaBatchDecoder {
         }
     }
 
-    private static ByteBuffer convert(DefaultRecordBatch batch, ByteBuffer body, Rules rules, IntConsumer onMissingKey)
-            throws ServiceException {
-        checkLength(body.remaining(), rules.maxBytes);
-        int count = batch.countOrNull();
-        BatchWriter out =
-                new BatchWriter(body.remaining() + Math.clamp((long) count * RECORD_GROWTH_BYTES, 0, body.remaining()));
+    private ByteBuffer convert(ByteBuffer body) throws ServiceException {
+        BatchWriter out = new BatchWriter(body.remaining()
+                + Math.clamp((long) batch.countOrNull() * RECORD_GROWTH_BYTES, 0, body.remaining()));
         int keyless = 0;
-        while (body.hasRemaining()) {
-            checkHeaderCount(body.duplicate());
-            DefaultRecord record =
-                    DefaultRecord.readFrom(body, 0, batch.baseTimestamp(), RecordBatch.NO_SEQUENCE, null);
-            if (record.offset() != out.count()) {
-                throw ServiceException.invalid(
-                        "a record has the relative offset " + record.offset() + "; expected " + out.count());
-            }
-            if (rules.needsKeys && !record.hasKey()) {
+        for (var record = new KafkaRecordParser(body); record.next(); ) {
+            ByteBuffer key = record.key();
+            if (rules.needsKeys && key == null) {
                 keyless++;
                 onMissingKey.accept(out.count());
             }
-            boolean hasTime = rules.keepsTimes && record.timestamp() != RecordBatch.NO_TIMESTAMP;
-            out.add(
-                    record.key(),
-                    record.value(),
-                    headers(record),
-                    hasTime ? record.timestamp() : BatchWriter.BATCH_TIME);
+            out.add(key, record.value(), record.headers(), timeMs(record));
         }
         if (keyless > 0) {
             throw ServiceException.invalid(
                     "found no key in " + keyless + " of the batch's records; a compacted topic needs one in each");
         }
-        long offsets = batch.nextOffset() - batch.baseOffset();
-        if (out.count() != count || offsets != count) {
-            throw ServiceException.invalid("the batch has " + out.count() + " records, but announces " + count
-                    + " with " + offsets + " offsets");
-        }
+        checkCount(out.count());
         return out.bytes();
     }
 
-    /** An empty header takes two bytes in a record, and over a hundred once Kafka's parser has read it. */
-    private static void checkHeaderCount(ByteBuffer record) throws ServiceException {
-        if (ByteUtils.readVarint(record) <= 2 * MAX_HEADERS) {
-            return;
-        }
-        record.get(); // attributes
-        ByteUtils.readVarlong(record); // time
-        ByteUtils.readVarint(record); // offset
-        for (int field = 0; field < 2; field++) { // key and value
-            int length = ByteUtils.readVarint(record);
-            record.position(record.position() + Math.max(0, length));
-        }
-        int headers = ByteUtils.readVarint(record);
-        if (headers > MAX_HEADERS) {
-            throw ServiceException.tooLarge("a record has " + headers + " headers; the limit is " + MAX_HEADERS
-                    + ": move some of them into its value");
-        }
+    private long timeMs(KafkaRecordParser record) {
+        long timeMs = baseTimeMs + record.timeDeltaMs();
+        return rules.keepsTimes && timeMs != RecordBatch.NO_TIMESTAMP ? timeMs : BatchWriter.BATCH_TIME;
     }
 
-    private static List<Header> headers(DefaultRecord record) throws ServiceException {
-        List<Header> headers = new ArrayList<>(record.headers().length);
-        for (var header : record.headers()) {
-            if (header.key().indexOf(REPLACEMENT_CHARACTER) >= 0) { // Kafka's parser has altered the name
-                throw ServiceException.invalid("the name of a header is not UTF-8, or contains U+FFFD");
-            }
-            headers.add(
-                    header.value() == null
-                            ? Header.withNullValue(header.key())
-                            : new Header(header.key(), header.value()));
+    private void checkCount(int found) throws ServiceException {
+        int count = batch.countOrNull();
+        long offsets = batch.nextOffset() - batch.baseOffset();
+        if (found == 0 || found != count || offsets != count) {
+            throw ServiceException.invalid("the batch has " + found + " records, and announces " + count + " with "
+                    + offsets + " offsets; expected three equal numbers above 0");
         }
-        return headers;
     }
 }

@@ -2,6 +2,7 @@ package io.walnut.node.kafka.records;
 
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import io.walnut.node.batch.BatchCompression;
+import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
@@ -19,6 +20,7 @@ import org.apache.kafka.common.record.internal.DefaultRecordBatch;
 import org.apache.kafka.common.record.internal.EndTransactionMarker;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
+import org.apache.kafka.common.record.internal.Records;
 import org.apache.kafka.common.utils.internals.BufferSupplier;
 import org.apache.kafka.common.utils.internals.ByteUtils;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +42,15 @@ public final class KafkaBatchWriter {
     /** About how much longer a record without a time is in Kafka's encoding. */
     private static final int RECORD_GROWTH_BYTES = 6;
 
+    /** A smaller batch is copied, because a view keeps its whole segment open. */
+    private static final int SMALLEST_VIEW_BYTES = 32 << 10;
+
+    /** The fields in front of the version: base offset, length and leader epoch. The producer's checksum does not cover them. */
+    private static final int PREFIX_BYTES = 8 + 4 + 4;
+
+    /** Bytes of a mapped segment that belong at a position of {@link #out}. */
+    private record View(int position, ByteBuffer bytes) {}
+
     private final BufferSupplier buffers;
     private final boolean acceptsZstd;
     private final boolean marksGaps;
@@ -49,6 +60,8 @@ public final class KafkaBatchWriter {
     private final List<@Nullable ByteBuffer> headerFields = new ArrayList<>();
 
     private ByteBuffer out = ByteBuffer.allocate(0);
+    private final List<View> views = new ArrayList<>();
+    private int viewBytes;
 
     /** @param fetchVersion the version of the consumer's request, which shows what it can read */
     public KafkaBatchWriter(int fetchVersion, BufferSupplier buffers) {
@@ -58,20 +71,20 @@ public final class KafkaBatchWriter {
     }
 
     /**
-     * Adds a page that covers at least one offset. Stops before a batch that would exceed the limit, unless that is the page's first.
+     * Writes a page that covers at least one offset. Stops before a batch that would exceed the limit, unless that is the page's first.
+     * Call it only once.
      *
      * @return the offset at which to continue
      * @throws IOException if a batch does not have its checksum. The writer must then be discarded
      */
-    public long add(RecordPage page, int maxBytes) throws IOException {
-        int start = size();
+    public long write(RecordPage page, int maxBytes) throws IOException {
         long next = -1;
         makeRoom(page.runs().stream().mapToInt(KafkaBatchWriter::expectedBytes).sum());
         for (RecordPage.Run run : page.runs()) {
-            int before = size();
+            int before = out.position();
             add(run);
-            if (before > start && size() - start > maxBytes) {
-                out.position(before);
+            if (before > 0 && size() > maxBytes) {
+                rollBack(before);
                 return next;
             }
             next = run.baseOffset() + run.count();
@@ -82,10 +95,22 @@ public final class KafkaBatchWriter {
         return page.nextOffset();
     }
 
+    private void rollBack(int position) {
+        out.position(position);
+        if (!views.isEmpty() && views.getLast().position > position) {
+            viewBytes -= views.removeLast().bytes.remaining();
+        }
+    }
+
     private static int expectedBytes(RecordPage.Run run) {
-        boolean isConverted = BatchCompression.kafkaBatch(run.bytes()) == null;
-        return run.bytes().remaining()
-                + (isConverted ? DefaultRecordBatch.RECORD_BATCH_OVERHEAD + run.count() * RECORD_GROWTH_BYTES : 0);
+        if (BatchCompression.isKafkaBatch(run.bytes())) {
+            return isSentInPlace(run.bytes()) ? PREFIX_BYTES : run.bytes().remaining();
+        }
+        return run.bytes().remaining() + DefaultRecordBatch.RECORD_BATCH_OVERHEAD + run.count() * RECORD_GROWTH_BYTES;
+    }
+
+    private static boolean isSentInPlace(ByteBuffer kafkaBatch) {
+        return kafkaBatch.isDirect() && kafkaBatch.remaining() >= SMALLEST_VIEW_BYTES;
     }
 
     /** Gives the buffer back, for records that will not be sent. */
@@ -94,42 +119,67 @@ public final class KafkaBatchWriter {
     }
 
     public int size() {
-        return out.position();
+        return out.position() + viewBytes;
     }
 
-    public MemoryRecords records() {
-        return MemoryRecords.readableRecords(out.slice(0, size()));
+    /** Returns how many of the bytes are views of the page. If there are any, the page must stay valid until they have been sent. */
+    public int viewBytes() {
+        return viewBytes;
+    }
+
+    /** Returns the batches, in pieces. */
+    public List<ByteBuffer> parts() {
+        List<ByteBuffer> parts = new ArrayList<>();
+        int from = 0;
+        for (View view : views) {
+            parts.add(out.slice(from, view.position - from));
+            parts.add(view.bytes);
+            from = view.position;
+        }
+        parts.add(out.slice(from, out.position() - from));
+        return parts;
     }
 
     private void add(RecordPage.Run run) throws IOException {
-        int start = size();
-        ByteBuffer original = BatchCompression.kafkaBatch(run.bytes());
-        boolean intact;
-        if (original != null
-                && (acceptsZstd || KafkaBatchReader.header(original).compressionType() != CompressionType.ZSTD)) {
-            copy(original);
-            // The producer's checksum does not cover these two fields, so it reaches the consumer.
-            DefaultRecordBatch batch = KafkaBatchReader.header(out.slice(start, size() - start));
-            batch.setLastOffset(run.baseOffset() + run.count() - 1);
-            batch.setPartitionLeaderEpoch(RecordBatch.NO_PARTITION_LEADER_EPOCH);
-            intact = batch.isValid();
-        } else {
-            ByteBuffer records = BatchCompression.expand(run.bytes());
-            try {
-                encode(run, records);
-            } catch (MalformedRecordException e) {
-                out.position(start);
-                encodeKnownFields(run, records);
-            }
-            // Last, so that the new checksum cannot cover bytes that were altered after this check.
-            CRC32C crc = new CRC32C();
-            crc.update(records.duplicate());
-            intact = (int) crc.getValue() == run.crc32c();
-        }
-        if (!intact) {
+        boolean asStored = BatchCompression.isKafkaBatch(run.bytes())
+                && (acceptsZstd || KafkaBatchReader.header(run.bytes()).compressionType() != CompressionType.ZSTD);
+        if (!(asStored ? addAsStored(run) : addTranslated(run))) {
             throw new IOException(
                     "the batch at offset " + run.baseOffset() + " does not have the checksum of its writer");
         }
+    }
+
+    /** Returns whether the batch is intact. The producer's checksum reaches the consumer. */
+    private boolean addAsStored(RecordPage.Run run) {
+        ByteBuffer batch = run.bytes().slice();
+        ByteBuffer rest = batch.slice(PREFIX_BYTES, batch.remaining() - PREFIX_BYTES);
+        makeRoom(PREFIX_BYTES);
+        out.putLong(run.baseOffset())
+                .putInt(batch.remaining() - Records.LOG_OVERHEAD)
+                .putInt(RecordBatch.NO_PARTITION_LEADER_EPOCH);
+        if (isSentInPlace(batch)) {
+            views.add(new View(out.position(), rest));
+            viewBytes += rest.remaining();
+        } else {
+            copy(rest);
+        }
+        return KafkaBatchReader.header(batch).isValid();
+    }
+
+    /** Returns whether the batch is intact. */
+    private boolean addTranslated(RecordPage.Run run) throws IOException {
+        int start = out.position();
+        PlainBatch plain = BatchCompression.expand(run.bytes(), run.crc32c());
+        try {
+            encode(run, plain.records());
+        } catch (MalformedRecordException e) {
+            out.position(start);
+            encodeKnownFields(run, plain.records());
+        }
+        // Last, so that the new checksum cannot cover bytes that were altered after this check.
+        CRC32C crc = new CRC32C();
+        crc.update(plain.records().duplicate());
+        return (int) crc.getValue() == plain.crc32c();
     }
 
     /** A gRPC client may have appended valid Protobuf that the record codec does not know, such as a group. */
@@ -144,7 +194,7 @@ public final class KafkaBatchWriter {
     }
 
     private void encode(RecordPage.Run run, ByteBuffer records) throws MalformedRecordException {
-        int start = size();
+        int start = out.position();
         makeRoom(DefaultRecordBatch.RECORD_BATCH_OVERHEAD);
         out.position(start + DefaultRecordBatch.RECORD_BATCH_OVERHEAD);
         long firstMs = 0;
@@ -160,10 +210,10 @@ public final class KafkaBatchWriter {
             encodeRecord(timeMs - firstMs);
         }
         DefaultRecordBatch.writeHeader(
-                out.slice(start, size() - start),
+                out.slice(start, out.position() - start),
                 run.baseOffset(),
                 run.count() - 1,
-                size() - start,
+                out.position() - start,
                 RecordBatch.MAGIC_VALUE_V2,
                 CompressionType.NONE,
                 hasOwnTimes ? TimestampType.CREATE_TIME : TimestampType.LOG_APPEND_TIME,
@@ -243,7 +293,7 @@ public final class KafkaBatchWriter {
     private void makeRoom(int bytes) {
         if (out.remaining() < bytes) {
             ByteBuffer full = out;
-            out = buffers.get(Math.max(size() + bytes, size() + size() / 2)).put(full.flip());
+            out = buffers.get(Math.max(full.position() + bytes, full.position() + full.position() / 2)).put(full.flip());
             buffers.release(full);
         }
     }

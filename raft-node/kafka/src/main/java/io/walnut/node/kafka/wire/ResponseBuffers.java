@@ -3,12 +3,15 @@ package io.walnut.node.kafka.wire;
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
 import io.walnut.node.net.BufferPool;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.IdentityHashMap;
+import java.util.List;
 import org.apache.kafka.common.utils.internals.BufferSupplier;
 
-/** The pooled memory of one response, from which the socket takes the bytes without a copy. For one thread at a time. */
+/** The pooled memory and the mapped segments from which the socket takes one response. For one thread at a time. */
 public final class ResponseBuffers extends BufferSupplier {
     private final IdentityHashMap<ByteBuffer, ByteBuf> held = new IdentityHashMap<>(2);
+    private final List<Runnable> borrowed = new ArrayList<>(0);
     private int heldBytes;
 
     ResponseBuffers() {}
@@ -32,6 +35,12 @@ public final class ResponseBuffers extends BufferSupplier {
         }
     }
 
+    /** Keeps views of mapped segments valid until the response has been sent, and then runs the tasks that release them. */
+    public void keep(List<Runnable> releases, int bytes) {
+        borrowed.addAll(releases);
+        heldBytes += bytes;
+    }
+
     public int heldBytes() {
         return heldBytes;
     }
@@ -40,6 +49,8 @@ public final class ResponseBuffers extends BufferSupplier {
     public void close() {
         held.values().forEach(ByteBuf::release);
         held.clear();
+        borrowed.forEach(Runnable::run);
+        borrowed.clear();
         heldBytes = 0;
     }
 }

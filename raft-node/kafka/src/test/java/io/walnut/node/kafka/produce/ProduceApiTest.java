@@ -19,6 +19,7 @@ import io.walnut.node.raft.LoopbackCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -207,15 +208,40 @@ class ProduceApiTest {
         assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.UNKNOWN_TOPIC_OR_PARTITION);
     }
 
+    @Test
+    void theLimitOfALogAppliesToBatchesThatAreNotTranslated() throws Exception {
+        cluster.walnut().alter(topic, LogSettings.UNCHANGED.withMaxRecordBytes(10_000));
+        assertThat(errorOf(batch(record("k", "x".repeat(9_999))))).isEqualTo(Errors.NONE);
+        assertThat(errorOf(batch(record("k", "x".repeat(10_000))))).isEqualTo(Errors.MESSAGE_TOO_LARGE);
+        assertThat(cluster.walnut().describe(topic).endOffset()).isEqualTo(1);
+    }
+
+    @Test
+    void batchesInSealedSegmentsAreServedAsSent() throws Exception {
+        List<String> sent = new ArrayList<>();
+        for (int i = 0; i < 50; i++) { // more than two segments
+            sent.add(Character.toString('A' + i).repeat(i % 5 == 0 ? 10 : 900_000));
+            assertThat(errorOf(batch(record("k", sent.getLast())))).isEqualTo(Errors.NONE);
+        }
+        List<String> served = new ArrayList<>();
+        while (served.size() < sent.size()) {
+            var response = fetch(node, fetch(topic, served.size(), 3 << 20));
+            assertThat(((MemoryRecords) response.records()).batches()).isNotEmpty().allMatch(each -> each.isValid());
+            served.addAll(valuesOf(response));
+        }
+        assertThat(served).isEqualTo(sent);
+        LoopbackCluster.await("the responses are released", () -> cluster.metric(1, "walnut_kafka_held_bytes") == 0);
+    }
+
     @ParameterizedTest
-    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    void aCompressedBatchIsStoredAndServedAsSent(CompressionType codec) throws Exception {
+    @EnumSource
+    void aLargeBatchIsStoredAndServedAsSent(CompressionType codec) throws Exception {
         String value = "x".repeat(50_000);
         MemoryRecords sent = MemoryRecords.withRecords(
                 Compression.of(codec).build(), record("a", value), record("a", "2"), record("b", "3"));
         assertThat(errorOf(sent)).isEqualTo(Errors.NONE);
         assertThat(fetch(node, fetch(topic, 0, 1)).records()).isEqualTo(sent);
-        assertThat(cluster.walnut().details(topic).bytes()).isEqualTo(sent.sizeInBytes() + 6);
+        assertThat(cluster.walnut().details(topic).bytes()).isEqualTo(sent.sizeInBytes());
         try (LogReader reader = cluster.walnut().read(topic, 0)) {
             assertThat(Streams.stream(reader).map(each -> new String(each.value(), UTF_8)))
                     .containsExactly(value, "2", "3");

@@ -3,13 +3,16 @@ package io.walnut.node.kafka.records;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Iterables;
 import com.google.common.collect.Streams;
 import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -51,7 +54,7 @@ class TranscodingTest {
     void randomRecordsSurviveBothConversions(CompressionType codec) throws Exception {
         for (int round = 0; round < 100; round++) {
             SimpleRecord[] sent = randomRecords();
-            var stored = KafkaBatchReader.transcode(encode(codec, sent), RULES);
+            var stored = reader(encode(codec, sent)).transcode();
             MemoryRecords served = serve(stored.records(), sent.length, stored.crc32c());
             served.firstBatch().ensureValid();
             assertThat(served.firstBatch().nextOffset()).isEqualTo(7 + sent.length);
@@ -63,7 +66,7 @@ class TranscodingTest {
         }
     }
 
-    /** The stored checksums of compressed batches cover these bytes. */
+    /** Members compare hashes of these bytes. */
     @Test
     void theConversionNeverChanges() throws Exception {
         Header[] headers = {new RecordHeader("h", null), new RecordHeader("", new byte[] {9})};
@@ -73,7 +76,7 @@ class TranscodingTest {
                 new SimpleRecord(6, new byte[0], null),
                 new SimpleRecord(-1, (byte[]) null, null),
                 new SimpleRecord(0, new byte[0]));
-        assertThat(HexFormat.of().formatHex(Utils.toArray(new KafkaBatchReader().decode(batch, LIMIT))))
+        assertThat(HexFormat.of().formatHex(Utils.toArray(new KafkaBatchReader.Decoder().decode(batch, LIMIT).records())))
                 .isEqualTo("0a14" + "0a0101" + "120102" + "1a050a01681801" + "1a03120109" + "2005" + "0a060a0020062801"
                         + "0a023801" + "0a022000");
     }
@@ -87,7 +90,7 @@ class TranscodingTest {
             batch.put(at, (byte) (batch.get(at) ^ random.nextInt(1, 256)));
             assertRefused(batch, ServiceException.Code.CHECKSUM_MISMATCH);
             try {
-                var stored = KafkaBatchReader.transcode(withChecksum(batch), RULES);
+                var stored = reader(withChecksum(batch)).transcode();
                 var sent = Streams.stream(KafkaBatchReader.header(batch))
                         .map(each -> Arrays.asList(each.key(), each.value()))
                         .toList();
@@ -129,12 +132,69 @@ class TranscodingTest {
     @Test
     void damagedBatchesAreNotServed() throws Exception {
         ByteBuffer batch = encode(CompressionType.LZ4, new SimpleRecord(new byte[5]));
-        var stored = KafkaBatchReader.transcode(batch, RULES);
+        var stored = reader(batch).transcode();
         assertThatThrownBy(() -> serve(stored.records().put(5, (byte) 1), 1, stored.crc32c()))
                 .hasMessageContaining("checksum");
-        ByteBuffer asSent = BatchCompression.wrapKafkaBatch(
-                batch.put(HEADER, (byte) 0), stored.records().remaining());
+        ByteBuffer asSent = BatchCompression.markKafkaBatch(batch.put(HEADER, (byte) 0));
         assertThatThrownBy(() -> serve(asSent, 1, stored.crc32c())).hasMessageContaining("checksum");
+        assertThatThrownBy(() -> BatchCompression.expand(asSent, stored.crc32c())).hasMessageContaining("CRC32C");
+        ByteBuffer mapped = storedOffHeap(encode(CompressionType.NONE, new SimpleRecord(new byte[50_000])));
+        assertThatThrownBy(() -> serve(mapped.put(1000, (byte) 1), 1, 0)).hasMessageContaining("checksum");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void theSummaryOfABatchAgreesWithItsRecords(CompressionType codec) throws Exception {
+        for (int round = 0; round < 100; round++) {
+            SimpleRecord[] sent = afterALargeRecord(randomRecords());
+            var reader = reader(encode(codec, sent));
+            var summary = reader.inspect();
+            assertThat(summary.times())
+                    .isEqualTo(new RecordTimes(
+                            Stream.of(sent).mapToLong(SimpleRecord::timestamp).max().orElseThrow(), true));
+            assertThat(summary.largestRecordBytes())
+                    .isEqualTo(Stream.of(sent).mapToInt(TranscodingTest::contentBytes).max().orElseThrow());
+            assertThat(summary.plainBytes()).isGreaterThanOrEqualTo(reader.transcode().records().remaining());
+        }
+    }
+
+    /** A batch that is stored as it was sent must be readable for ever, by both kinds of clients. */
+    @Test
+    void aMutatedBatchPassesTheInspectionOnlyIfItCanBeRead() throws Exception {
+        int passed = 0;
+        for (int round = 0; round < 3000; round++) {
+            ByteBuffer batch = encode(CompressionType.NONE, afterALargeRecord(randomRecords()));
+            int at = random.nextBoolean() ? random.nextInt(21, HEADER + 8) : random.nextInt(4096, batch.limit());
+            withChecksum(batch.put(at, (byte) (batch.get(at) ^ random.nextInt(1, 256))));
+            try {
+                assertThat(reader(batch).inspect()).isNotNull();
+            } catch (ServiceException e) {
+                assertRefused(batch, e.code());
+                continue;
+            }
+            passed++;
+            var translation = BatchCompression.expand(BatchCompression.markKafkaBatch(batch), 0);
+            assertThat(io.walnut.protocol.v1.RecordBatch.parseFrom(translation.records()).getRecordsCount())
+                    .isEqualTo(Iterables.size(KafkaBatchReader.header(batch)));
+        }
+        assertThat(passed).isBetween(300, 2900);
+    }
+
+    @Test
+    void largeBatchesInMappedSegmentsAreNotCopied() throws Exception {
+        SimpleRecord large = new SimpleRecord(1, new byte[50_000]);
+        SimpleRecord small = new SimpleRecord(2, new byte[5_000]);
+        List<RecordPage.Run> runs = new ArrayList<>();
+        for (SimpleRecord record : List.of(large, small, large, large)) {
+            runs.add(new RecordPage.Run(runs.size(), 1, 99, storedOffHeap(encode(CompressionType.NONE, record)), 0));
+        }
+        var writer = new KafkaBatchWriter(12, BufferSupplier.NO_CACHING);
+
+        assertThat(writer.write(new RecordPage(runs, OffsetRanges.NONE, 4), 120_000)).isEqualTo(3);
+        assertThat(writer.viewBytes()).isBetween(100_000, 100_200);
+        assertThat(recordsOf(writer).batches()).allMatch(each -> each.isValid());
+        assertThat(recordsOf(writer).records()).extracting(each -> each.offset()).containsExactly(0L, 1L, 2L);
+        assertThat(Streams.stream(recordsOf(writer).records()).map(SimpleRecord::new)).containsExactly(large, small, large);
     }
 
     @Test
@@ -147,17 +207,44 @@ class TranscodingTest {
     }
 
     private static void assertRefused(ByteBuffer batch, ServiceException.Code code) {
-        assertThatThrownBy(() -> KafkaBatchReader.transcode(batch, RULES))
+        assertThatThrownBy(() -> reader(batch).transcode())
                 .isInstanceOfSatisfying(
                         ServiceException.class, e -> assertThat(e.code()).isEqualTo(code));
     }
 
     private static MemoryRecords serve(ByteBuffer stored, int count, int crc32c) throws IOException {
         var writer = new KafkaBatchWriter(12, BufferSupplier.NO_CACHING);
-        writer.add(
+        writer.write(
                 new RecordPage(List.of(new RecordPage.Run(7, count, 99, stored, crc32c)), OffsetRanges.NONE, 7 + count),
                 LIMIT);
-        return writer.records();
+        return recordsOf(writer);
+    }
+
+    private static MemoryRecords recordsOf(KafkaBatchWriter writer) {
+        ByteBuffer all = ByteBuffer.allocate(writer.size());
+        writer.parts().forEach(part -> all.put(part.duplicate()));
+        return MemoryRecords.readableRecords(all.flip());
+    }
+
+    private static KafkaBatchReader reader(ByteBuffer batch) {
+        return new KafkaBatchReader(batch, RULES, _ -> {});
+    }
+
+    private static ByteBuffer storedOffHeap(ByteBuffer batch) {
+        return ByteBuffer.allocateDirect(batch.remaining()).put(BatchCompression.markKafkaBatch(batch)).flip();
+    }
+
+    /** The added record has no time, and makes the batch large enough to be stored as it was sent. */
+    private static SimpleRecord[] afterALargeRecord(SimpleRecord[] records) {
+        return Stream.concat(Stream.of(new SimpleRecord(-1, new byte[4096])), Stream.of(records)).toArray(SimpleRecord[]::new);
+    }
+
+    private static int contentBytes(SimpleRecord record) {
+        return (record.key() == null ? 0 : record.key().remaining())
+                + (record.value() == null ? 0 : record.value().remaining())
+                + Stream.of(record.headers())
+                        .mapToInt(each -> Utils.utf8Length(each.key()) + (each.value() == null ? 0 : each.value().length))
+                        .sum();
     }
 
     private static ByteBuffer encode(CompressionType codec, SimpleRecord... records) {
