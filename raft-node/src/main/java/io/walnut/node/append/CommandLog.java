@@ -35,12 +35,12 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
         if (time.isEmpty()) {
             return refuse(CommandRefusedException.Reason.NO_CLUSTER_TIME);
         }
-        Command command = new Command.Append(time.get().millis(), batches);
+        var command = new Command.Append(time.get().millis(), batches);
         if (!isSupported(command)) {
             return refuse(CommandRefusedException.Reason.UNSUPPORTED);
         }
         var timer = metrics.entry.time();
-        return group.writes().stage(command.encode(), trace).thenApply(applied -> {
+        return group.writes().stage(command.encodeInParts(), trace).thenApply(applied -> {
             Result result = decode(applied);
             if (result instanceof Result.Rejected(Result.Rejection rejection)) {
                 return Collections.nCopies(batches.size(), new Result.NotAppended(rejection));

@@ -10,6 +10,7 @@ import io.walnut.node.raft.transport.FollowerFields;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -53,12 +54,12 @@ public final class GroupWrites {
      * @throws IllegalArgumentException if the command is empty or larger than {@link RaftOptions#maxEntryBytes}
      */
     public CompletableFuture<Applied> submit(ByteBuffer command) {
-        return submit(command, false, null);
+        return submit(new Submission(List.of(command), false, null));
     }
 
-    /** Like {@link #submit}, but wakes no thread to write the entry. The caller must call {@link #sync} soon. */
-    public CompletableFuture<Applied> stage(ByteBuffer command, @Nullable AppendTrace trace) {
-        return submit(command, true, trace);
+    /** Like {@link #submit}, but takes the command in parts and wakes no thread to write it. The caller must call {@link #sync} soon. */
+    public CompletableFuture<Applied> stage(List<ByteBuffer> parts, @Nullable AppendTrace trace) {
+        return submit(new Submission(parts, true, trace));
     }
 
     /** Makes staged commands durable on this member, and applies those that a majority then has. Blocks. */
@@ -84,12 +85,11 @@ public final class GroupWrites {
     }
 
     @SuppressWarnings("FutureReturnValueIgnored") // it is returned
-    private CompletableFuture<Applied> submit(ByteBuffer command, boolean staged, @Nullable AppendTrace trace) {
-        if (!command.hasRemaining() || command.remaining() > maxEntryBytes) {
-            throw new IllegalArgumentException(
-                    "command of " + command.remaining() + " bytes is not in 1.." + maxEntryBytes);
+    private CompletableFuture<Applied> submit(Submission submission) {
+        int bytes = submission.getContent().size();
+        if (bytes == 0 || bytes > maxEntryBytes) {
+            throw new IllegalArgumentException("command of " + bytes + " bytes is not in 1.." + maxEntryBytes);
         }
-        Submission submission = new Submission(command, staged, trace);
         return Applier.appending(division, () -> send(submission))
                 .handle((reply, failure) -> outcome(submission, reply, failure))
                 .thenApply(reply -> new Applied(

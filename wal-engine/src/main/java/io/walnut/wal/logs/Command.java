@@ -75,6 +75,11 @@ public sealed interface Command {
         public Append(long timestampMs, List<AppendItem> items) {
             this(timestampMs, items, false);
         }
+
+        /** Returns the bytes of {@link #encode} in parts. Each batch of more than 8 KiB is a part of its own, and is not copied. */
+        public List<ByteBuffer> encodeInParts() {
+            return CommandCodec.append(this, 8 << 10);
+        }
     }
 
     /**

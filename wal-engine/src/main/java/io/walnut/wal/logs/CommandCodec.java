@@ -27,6 +27,7 @@ import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -216,7 +217,7 @@ final class CommandCodec {
                         .finish();
             case Command.AdoptPacks(String history) ->
                 new FieldWriter(34).i64(0).text(history).finish();
-            case Append append -> append(append);
+            case Append append -> append(append, Integer.MAX_VALUE).getFirst();
             case Configure configure -> configure(configure);
             case Expire(long timestampMs, List<Long> logIds) -> {
                 ByteBuffer target = allocate(16, 8 + 4 + 8 * logIds.size())
@@ -315,7 +316,8 @@ final class CommandCodec {
                 .flip();
     }
 
-    private static ByteBuffer append(Append append) {
+    /** Returns the command in parts. A batch that is longer than {@code copiedBytes} is not copied, but is a part of its own. */
+    static List<ByteBuffer> append(Append append, int copiedBytes) {
         boolean conditions = append.allOrNone();
         for (AppendItem item : append.items()) {
             conditions |= item.hasConditions();
@@ -329,13 +331,28 @@ final class CommandCodec {
             case FLAGS -> 26;
         };
         int bytes = Math.addExact(8 + (prefix == ItemPrefix.NONE ? 0 : 1) + 4, size(append.items(), prefix));
+        for (AppendItem item : append.items()) {
+            bytes -= item.bytes().remaining() > copiedBytes ? item.bytes().remaining() : 0;
+        }
         ByteBuffer target = allocate(kind, bytes).putLong(append.timestampMs());
         if (prefix != ItemPrefix.NONE) {
             target.put((byte) (append.allOrNone() ? 1 : 0));
         }
         target.putInt(append.items().size());
-        put(target, append.items(), prefix);
-        return target.flip();
+        List<ByteBuffer> parts = new ArrayList<>();
+        int from = 0;
+        for (AppendItem item : append.items()) {
+            putFields(target, item, prefix);
+            if (item.bytes().remaining() > copiedBytes) {
+                parts.add(target.slice(from, target.position() - from));
+                parts.add(item.bytes().slice());
+                from = target.position();
+            } else {
+                target.put(item.bytes().duplicate());
+            }
+        }
+        parts.add(target.slice(from, target.position() - from).order(ByteOrder.LITTLE_ENDIAN));
+        return parts;
     }
 
     private static ByteBuffer transaction(Transaction transaction) {
@@ -347,7 +364,10 @@ final class CommandCodec {
         ByteBuffer target = allocate(prefix == ItemPrefix.FLAGS ? 27 : 12, bytes)
                 .putLong(transaction.timestampMs())
                 .putInt(transaction.items().size());
-        put(target, transaction.items(), prefix);
+        for (AppendItem item : transaction.items()) {
+            putFields(target, item, prefix);
+            target.put(item.bytes().duplicate());
+        }
         target.putInt(transaction.moves().size());
         for (CursorMove move : transaction.moves()) {
             target.putLong(move.logId())
@@ -374,33 +394,31 @@ final class CommandCodec {
         return Math.toIntExact(bytes);
     }
 
-    private static void put(ByteBuffer target, List<AppendItem> items, ItemPrefix prefix) {
-        for (AppendItem item : items) {
-            if (prefix == ItemPrefix.FLAGS) {
-                RecordTimes times = item.recordTimes();
-                target.put((byte) (times.flags()
-                        | (item.transactional() ? TRANSACTIONAL : 0)
-                        | (item.hasConditions() ? CONDITIONAL : 0)
-                        | (item.keys().isEmpty() ? 0 : KEYS)));
-                if (times.storesHighest()) {
-                    target.putLong(times.highestMs());
-                }
-                if (!item.keys().isEmpty()) {
-                    item.keys().writeTo(target);
-                }
+    /** Writes what precedes the bytes of a batch. */
+    private static void putFields(ByteBuffer target, AppendItem item, ItemPrefix prefix) {
+        if (prefix == ItemPrefix.FLAGS) {
+            RecordTimes times = item.recordTimes();
+            target.put((byte) (times.flags()
+                    | (item.transactional() ? TRANSACTIONAL : 0)
+                    | (item.hasConditions() ? CONDITIONAL : 0)
+                    | (item.keys().isEmpty() ? 0 : KEYS)));
+            if (times.storesHighest()) {
+                target.putLong(times.highestMs());
             }
-            if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
-                target.putLong(item.expectedOffset()).putLong(item.writerEpoch());
+            if (!item.keys().isEmpty()) {
+                item.keys().writeTo(target);
             }
-            target.putLong(item.logId())
-                    .putLong(item.producerId())
-                    .putInt(item.producerEpoch())
-                    .putLong(item.sequence())
-                    .putInt(item.count())
-                    .putInt(item.crc32c())
-                    .putInt(item.bytes().remaining())
-                    .put(item.bytes().duplicate());
         }
+        if (prefix == ItemPrefix.CONDITION || item.hasConditions()) {
+            target.putLong(item.expectedOffset()).putLong(item.writerEpoch());
+        }
+        target.putLong(item.logId())
+                .putLong(item.producerId())
+                .putInt(item.producerEpoch())
+                .putLong(item.sequence())
+                .putInt(item.count())
+                .putInt(item.crc32c())
+                .putInt(item.bytes().remaining());
     }
 
     private static ByteBuffer allocate(int kind, int bytes) {

@@ -13,6 +13,7 @@ import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -113,6 +114,27 @@ class CommandTest {
         for (Command command : ALL) {
             assertThat(Command.decode(command.encode())).isEqualTo(command);
         }
+    }
+
+    @Test
+    void theLargeBatchesOfAnAppendAreSharedWithItsParts() {
+        var random = new Random(1);
+        List<Command.AppendItem> items = new ArrayList<>();
+        for (int length : new int[] {20_000, 10, 8_192, 8_193, 9_000}) {
+            byte[] bytes = new byte[length];
+            random.nextBytes(bytes);
+            items.add(new Command.AppendItem(items.size() + 1, 0, 0, 0, 1, 7, ByteBuffer.wrap(bytes)));
+        }
+        var append = new Command.Append(5, items);
+        ByteBuffer joined = ByteBuffer.allocate(append.encode().remaining());
+        List<ByteBuffer> parts = append.encodeInParts();
+        parts.forEach(part -> joined.put(part.duplicate()));
+
+        assertThat(joined.flip()).isEqualTo(append.encode());
+        assertThat(parts)
+                .hasSize(7)
+                .contains(
+                        items.get(0).bytes(), items.get(3).bytes(), items.get(4).bytes());
     }
 
     @Test

@@ -2,6 +2,7 @@ package io.walnut.node.raft.state;
 
 import io.walnut.node.metrics.AppendTrace;
 import java.nio.ByteBuffer;
+import java.util.List;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
@@ -18,11 +19,12 @@ public final class Submission implements Message {
     private final @Nullable AppendTrace trace;
     private volatile boolean appended;
 
-    /** Uses {@code command} without copying it. Its bytes must not change until the submission has completed. */
-    public Submission(ByteBuffer command, boolean staged, @Nullable AppendTrace trace) {
+    /** Uses the parts of a command without copying them. They must not change until the submission has completed. */
+    public Submission(List<ByteBuffer> parts, boolean staged, @Nullable AppendTrace trace) {
         this.staged = staged;
         this.trace = trace;
-        this.command = UnsafeByteOperations.unsafeWrap(command);
+        this.command = ByteString.copyFrom(
+                parts.stream().map(UnsafeByteOperations::unsafeWrap).toList()); // links them
     }
 
     @Override

@@ -54,6 +54,7 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     /** Called with the index of each applied command and configuration. Set by {@link #initialize}. */
     private volatile LongConsumer commitMarks = _ -> {};
 
+    private volatile RaftServer.@Nullable Division division;
     private volatile @Nullable Duration snapshotPause;
 
     /** The configuration entry in force, serialized. Owned by the applying thread. */
@@ -78,7 +79,9 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     @Override
     public void initialize(RaftServer server, RaftGroupId groupId, RaftStorage raftStorage) throws IOException {
         super.initialize(server, groupId, raftStorage);
-        commitMarks = new CommitMarks(server.getDivision(groupId), timer)::applied;
+        RaftServer.Division member = server.getDivision(groupId);
+        division = member;
+        commitMarks = new CommitMarks(member, timer)::applied;
         getLifeCycle()
                 .startAndTransition(
                         () -> storage.open(server, groupId, raftStorage, this::continueFrom), IOException.class);
@@ -127,9 +130,20 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     @Override
     public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
         LogEntryProto entry = transaction.getLogEntry();
-        ByteString command = entry.getStateMachineLogEntry().getLogData();
-        ByteBuffer result = apply(entry.getTerm(), entry.getIndex(), command.asReadOnlyByteBuffer());
+        ByteBuffer result = applyFromCache(entry.getIndex());
+        if (result == null) {
+            ByteString command = entry.getStateMachineLogEntry().getLogData();
+            result = apply(entry.getTerm(), entry.getIndex(), command.asReadOnlyByteBuffer());
+        }
         return CompletableFuture.completedFuture(Message.valueOf(UnsafeByteOperations.unsafeWrap(result)));
+    }
+
+    /** Uses the log's serialized entry, because the parts of a {@link Submission} would have to be copied into one buffer. */
+    private @Nullable ByteBuffer applyFromCache(long index) {
+        RaftServer.Division member = division;
+        return member != null && member.getRaftLog() instanceof Applier.Cache log
+                ? log.applyCached(index, Long.MAX_VALUE, this)
+                : null;
     }
 
     @Override

@@ -283,26 +283,25 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     }
 
     @Override
-    public boolean applyCached(long index, long beforeTerm, Applier.Commands commands) {
+    public @Nullable ByteBuffer applyCached(long index, long beforeTerm, Applier.Commands commands) {
         try (Entry entry = visible.cached(index)) {
             return apply(entry, beforeTerm, commands);
         }
     }
 
     @Override
-    public boolean applyStored(long index, long beforeTerm, Applier.Commands commands) throws IOException {
+    public @Nullable ByteBuffer applyStored(long index, long beforeTerm, Applier.Commands commands) throws IOException {
         try (Entry entry = serialized(index)) {
             return apply(entry, beforeTerm, commands);
         }
     }
 
-    private static boolean apply(@Nullable Entry entry, long beforeTerm, Applier.Commands commands) {
+    private static @Nullable ByteBuffer apply(@Nullable Entry entry, long beforeTerm, Applier.Commands commands) {
         if (entry == null || entry.kind() != LogEntryBodyCase.STATEMACHINELOGENTRY || entry.term() >= beforeTerm) {
-            return false;
+            return null;
         }
-        commands.apply(
+        return commands.apply(
                 entry.term(), entry.index(), EntryBytes.command(entry.bytes()).orElseGet(() -> ByteBuffer.allocate(0)));
-        return true;
     }
 
     /** Returns an entry without parsing it, if it is in memory. The caller must release it. */

@@ -73,11 +73,13 @@ public final class Applier extends StateMachineUpdater {
         @Nullable
         LogEntryProto cached(long index) throws IOException;
 
-        /** Applies an entry without parsing or copying it. Returns false unless it is in memory and a command of an earlier term. */
-        boolean applyCached(long index, long beforeTerm, Commands commands);
+        /** Applies an entry without parsing or copying it. Returns its result, or null unless it is in memory and a command of an earlier term. */
+        @Nullable
+        ByteBuffer applyCached(long index, long beforeTerm, Commands commands);
 
         /** Like {@link #applyCached}, but reads the entry from the disk if it is not in memory. */
-        boolean applyStored(long index, long beforeTerm, Commands commands) throws IOException;
+        @Nullable
+        ByteBuffer applyStored(long index, long beforeTerm, Commands commands) throws IOException;
 
         /** Entries up to this index have been applied. */
         void applied(long index);
@@ -214,8 +216,9 @@ public final class Applier extends StateMachineUpdater {
         }
         long next = applied + 1;
         long beforeTerm = server.getInfo().isLeader() ? server.getState().getCurrentTerm() : Long.MAX_VALUE;
-        boolean done =
+        ByteBuffer result =
                 mayRead ? cache.applyStored(next, beforeTerm, commands) : cache.applyCached(next, beforeTerm, commands);
+        boolean done = result != null;
         if (done) {
             advance(next);
         }
