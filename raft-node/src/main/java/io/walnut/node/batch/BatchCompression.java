@@ -82,8 +82,9 @@ public final class BatchCompression {
         }
         return KAFKA_DECODER
                 .get()
-                .orElseThrow(() -> new IOException(
-                        "this batch is stored as a Kafka producer sent it; add io.walnut:walnut-kafka to the class path"))
+                .orElseThrow(
+                        () -> new IOException(
+                                "this batch is stored as a Kafka producer sent it; add io.walnut:walnut-kafka to the class path"))
                 .decode(stored, LARGEST_BYTES);
     }
 

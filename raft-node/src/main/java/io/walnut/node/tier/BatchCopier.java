@@ -93,7 +93,9 @@ final class BatchCopier {
 
     private static boolean isIntact(Command.AppendItem item) throws IOException {
         if (!BatchCompression.isKafkaBatch(item.bytes())) {
-            return PackWriter.crc32c(BatchCompression.expand(item.bytes(), item.crc32c()).records()) == item.crc32c();
+            return PackWriter.crc32c(
+                            BatchCompression.expand(item.bytes(), item.crc32c()).records())
+                    == item.crc32c();
         }
         ByteBuffer rest = item.bytes().slice().position(KAFKA_CRC_AT);
         return rest.getInt() == PackWriter.crc32c(rest);

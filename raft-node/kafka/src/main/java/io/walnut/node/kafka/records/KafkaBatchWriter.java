@@ -293,7 +293,8 @@ public final class KafkaBatchWriter {
     private void makeRoom(int bytes) {
         if (out.remaining() < bytes) {
             ByteBuffer full = out;
-            out = buffers.get(Math.max(full.position() + bytes, full.position() + full.position() / 2)).put(full.flip());
+            out = buffers.get(Math.max(full.position() + bytes, full.position() + full.position() / 2))
+                    .put(full.flip());
             buffers.release(full);
         }
     }

@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -76,7 +77,10 @@ class TranscodingTest {
                 new SimpleRecord(6, new byte[0], null),
                 new SimpleRecord(-1, (byte[]) null, null),
                 new SimpleRecord(0, new byte[0]));
-        assertThat(HexFormat.of().formatHex(Utils.toArray(new KafkaBatchReader.Decoder().decode(batch, LIMIT).records())))
+        assertThat(HexFormat.of()
+                        .formatHex(Utils.toArray(new KafkaBatchReader.Decoder()
+                                .decode(batch, LIMIT)
+                                .records())))
                 .isEqualTo("0a14" + "0a0101" + "120102" + "1a050a01681801" + "1a03120109" + "2005" + "0a060a0020062801"
                         + "0a023801" + "0a022000");
     }
@@ -137,7 +141,8 @@ class TranscodingTest {
                 .hasMessageContaining("checksum");
         ByteBuffer asSent = BatchCompression.markKafkaBatch(batch.put(HEADER, (byte) 0));
         assertThatThrownBy(() -> serve(asSent, 1, stored.crc32c())).hasMessageContaining("checksum");
-        assertThatThrownBy(() -> BatchCompression.expand(asSent, stored.crc32c())).hasMessageContaining("CRC32C");
+        assertThatThrownBy(() -> BatchCompression.expand(asSent, stored.crc32c()))
+                .hasMessageContaining("CRC32C");
         ByteBuffer mapped = storedOffHeap(encode(CompressionType.NONE, new SimpleRecord(new byte[50_000])));
         assertThatThrownBy(() -> serve(mapped.put(1000, (byte) 1), 1, 0)).hasMessageContaining("checksum");
     }
@@ -148,13 +153,21 @@ class TranscodingTest {
         for (int round = 0; round < 100; round++) {
             SimpleRecord[] sent = afterALargeRecord(randomRecords());
             var reader = reader(encode(codec, sent));
-            var summary = reader.inspect();
+            var summary = Objects.requireNonNull(reader.inspect());
             assertThat(summary.times())
                     .isEqualTo(new RecordTimes(
-                            Stream.of(sent).mapToLong(SimpleRecord::timestamp).max().orElseThrow(), true));
+                            Stream.of(sent)
+                                    .mapToLong(SimpleRecord::timestamp)
+                                    .max()
+                                    .orElseThrow(),
+                            true));
             assertThat(summary.largestRecordBytes())
-                    .isEqualTo(Stream.of(sent).mapToInt(TranscodingTest::contentBytes).max().orElseThrow());
-            assertThat(summary.plainBytes()).isGreaterThanOrEqualTo(reader.transcode().records().remaining());
+                    .isEqualTo(Stream.of(sent)
+                            .mapToInt(TranscodingTest::contentBytes)
+                            .max()
+                            .orElseThrow());
+            assertThat(summary.plainBytes())
+                    .isGreaterThanOrEqualTo(reader.transcode().records().remaining());
         }
     }
 
@@ -174,7 +187,8 @@ class TranscodingTest {
             }
             passed++;
             var translation = BatchCompression.expand(BatchCompression.markKafkaBatch(batch), 0);
-            assertThat(io.walnut.protocol.v1.RecordBatch.parseFrom(translation.records()).getRecordsCount())
+            assertThat(io.walnut.protocol.v1.RecordBatch.parseFrom(translation.records())
+                            .getRecordsCount())
                     .isEqualTo(Iterables.size(KafkaBatchReader.header(batch)));
         }
         assertThat(passed).isBetween(300, 2900);
@@ -190,11 +204,15 @@ class TranscodingTest {
         }
         var writer = new KafkaBatchWriter(12, BufferSupplier.NO_CACHING);
 
-        assertThat(writer.write(new RecordPage(runs, OffsetRanges.NONE, 4), 120_000)).isEqualTo(3);
+        assertThat(writer.write(new RecordPage(runs, OffsetRanges.NONE, 4), 120_000))
+                .isEqualTo(3);
         assertThat(writer.viewBytes()).isBetween(100_000, 100_200);
         assertThat(recordsOf(writer).batches()).allMatch(each -> each.isValid());
-        assertThat(recordsOf(writer).records()).extracting(each -> each.offset()).containsExactly(0L, 1L, 2L);
-        assertThat(Streams.stream(recordsOf(writer).records()).map(SimpleRecord::new)).containsExactly(large, small, large);
+        assertThat(recordsOf(writer).records())
+                .extracting(each -> each.offset())
+                .containsExactly(0L, 1L, 2L);
+        assertThat(Streams.stream(recordsOf(writer).records()).map(SimpleRecord::new))
+                .containsExactly(large, small, large);
     }
 
     @Test
@@ -231,19 +249,23 @@ class TranscodingTest {
     }
 
     private static ByteBuffer storedOffHeap(ByteBuffer batch) {
-        return ByteBuffer.allocateDirect(batch.remaining()).put(BatchCompression.markKafkaBatch(batch)).flip();
+        return ByteBuffer.allocateDirect(batch.remaining())
+                .put(BatchCompression.markKafkaBatch(batch))
+                .flip();
     }
 
     /** The added record has no time, and makes the batch large enough to be stored as it was sent. */
     private static SimpleRecord[] afterALargeRecord(SimpleRecord[] records) {
-        return Stream.concat(Stream.of(new SimpleRecord(-1, new byte[4096])), Stream.of(records)).toArray(SimpleRecord[]::new);
+        return Stream.concat(Stream.of(new SimpleRecord(-1, new byte[4096])), Stream.of(records))
+                .toArray(SimpleRecord[]::new);
     }
 
     private static int contentBytes(SimpleRecord record) {
         return (record.key() == null ? 0 : record.key().remaining())
                 + (record.value() == null ? 0 : record.value().remaining())
                 + Stream.of(record.headers())
-                        .mapToInt(each -> Utils.utf8Length(each.key()) + (each.value() == null ? 0 : each.value().length))
+                        .mapToInt(
+                                each -> Utils.utf8Length(each.key()) + (each.value() == null ? 0 : each.value().length))
                         .sum();
     }
 
