@@ -19,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -92,6 +93,13 @@ public final class AppendOperations {
         return appendAuthorized(call, batch, null, () -> {});
     }
 
+    /** Like {@link #append}, but does nothing if it might have to block. A Kafka batch must not be compressed. */
+    public Optional<CompletableFuture<AppendReceipt>> appendIfQuick(CallContext call, NewBatch batch) {
+        Quotas.Use quick =
+                batch.hasKeys() || !call.may(ServiceOperation.APPEND, batch.log()) ? null : useIfQuick(batch);
+        return Optional.ofNullable(quick).map(use -> appendAuthorized(call, batch, use, () -> {}));
+    }
+
     /** The outcome of a condition tells the caller about a key, as a read does. */
     private static void authorize(CallContext call, NewBatch batch) throws ServiceException {
         call.authorize(ServiceOperation.APPEND, batch.log());
@@ -114,7 +122,7 @@ public final class AppendOperations {
     /** Returns the quota use of a batch that can be appended without blocking or long work, and null for any other batch. */
     Quotas.@Nullable Use useIfQuick(NewBatch batch) {
         LogInfo log = replica.find(batch.log()).orElse(null);
-        if (log == null || batch.sizeBytes() > QUICK_BYTES || batch.transcoder() != null) {
+        if (log == null || batch.sizeBytes() > QUICK_BYTES) {
             return null;
         }
         Quotas.Use use = use(batch, log);
@@ -357,7 +365,11 @@ public final class AppendOperations {
     }
 
     /** @param plain the records in Walnut's encoding; null if they were not translated */
-    private record Checked(ByteBuffer stored, int crc32c, RecordTimes times, @Nullable ByteBuffer plain) {}
+    private record Checked(
+            ByteBuffer stored,
+            int crc32c,
+            RecordTimes times,
+            @Nullable ByteBuffer plain) {}
 
     private Checked check(PlainBatch batch, int count, LogPolicy policy) throws ServiceException {
         RecordTimes times = new BatchCheck(limits, policy).check(batch.records(), count, batch.crc32c());

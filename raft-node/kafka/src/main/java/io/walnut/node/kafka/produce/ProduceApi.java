@@ -6,6 +6,7 @@ import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.KafkaErrors;
 import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.kafka.wire.WouldBlockException;
 import io.walnut.node.service.AppendReceipt;
 import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
@@ -28,6 +29,7 @@ import org.apache.kafka.common.errors.InvalidPidMappingException;
 import org.apache.kafka.common.errors.InvalidRequiredAcksException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.kafka.common.errors.TransactionalIdAuthorizationException;
+import org.apache.kafka.common.message.ProduceRequestData;
 import org.apache.kafka.common.message.ProduceRequestData.PartitionProduceData;
 import org.apache.kafka.common.message.ProduceRequestData.TopicProduceData;
 import org.apache.kafka.common.message.ProduceResponseData;
@@ -73,6 +75,9 @@ public final class ProduceApi {
         if (acks < -1 || acks > 1) {
             throw new InvalidRequiredAcksException("acks is " + acks + "; expected all, 0 or 1");
         }
+        if (!request.mayBlock() && !hasOnePartition(request.body().data())) {
+            throw new WouldBlockException(); // a later batch might have to wait when an earlier one has been appended
+        }
         long startNanos = System.nanoTime();
         var data = new ProduceResponseData();
         List<CompletableFuture<?>> appends = new ArrayList<>();
@@ -95,6 +100,11 @@ public final class ProduceApi {
         }
         return CompletableFuture.allOf(appends.toArray(CompletableFuture<?>[]::new))
                 .thenApply(_ -> acks == 0 ? withoutResponse(data) : Optional.of(new ProduceResponse(data)));
+    }
+
+    private static boolean hasOnePartition(ProduceRequestData request) {
+        return request.topicData().size() == 1
+                && request.topicData().iterator().next().partitionData().size() == 1;
     }
 
     /** Closing the connection is the only way to make such a producer look for the leader again. */
@@ -126,6 +136,9 @@ public final class ProduceApi {
                     + " (max.message.bytes): send smaller batches, or raise the limit");
         }
         DefaultRecordBatch header = KafkaBatchReader.header(bytes);
+        if (!request.mayBlock() && (header.isTransactional() || KafkaBatchReader.hasCodec(bytes))) {
+            throw new WouldBlockException();
+        }
         if (header.isTransactional()) {
             authorizeTransaction(request, header.producerId());
         }
@@ -184,17 +197,29 @@ public final class ProduceApi {
     /** Waits while a quota or the node is exhausted. After a refusal, later batches of the connection would overtake this one. */
     private CompletableFuture<AppendReceipt> appendWhenAdmitted(
             KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) {
+        if (!request.mayBlock()) {
+            return service.appends()
+                    .appendIfQuick(request.call(), batch)
+                    .filter(result -> overload(result) == null)
+                    .orElseThrow(WouldBlockException::new);
+        }
         String reason = "the earlier batches of this request have taken too long; try again";
         while (!isOverdue(request, startNanos)) {
             CompletableFuture<AppendReceipt> result = service.appends().append(request.call(), batch);
-            if (!result.isCompletedExceptionally()
-                    || !(result.exceptionNow() instanceof ServiceException.Overloaded busy)) {
+            ServiceException.Overloaded busy = overload(result);
+            if (busy == null) {
                 return result;
             }
             reason = String.valueOf(busy.getMessage());
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Math.min(SHORTEST_DELAY_MS, busy.retryAfterMs)));
         }
         return CompletableFuture.failedFuture(ServiceException.of(ServiceException.Code.OVERLOADED, reason));
+    }
+
+    private static ServiceException.@Nullable Overloaded overload(CompletableFuture<AppendReceipt> result) {
+        return result.isCompletedExceptionally() && result.exceptionNow() instanceof ServiceException.Overloaded busy
+                ? busy
+                : null;
     }
 
     /** The response must arrive before the client gives up, or its retry would run beside this request. */

@@ -39,6 +39,8 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     /** The buffer for decompressed records starts this much larger than the batch, and grows by the same factor. */
     private static final int USUAL_RATIO = 3;
 
+    private static final int ATTRIBUTES_AT = 21;
+    private static final int CODEC_MASK = 7;
     private static final long SNAPPY_MAGIC = 0x82534E4150505900L;
     private static final int SNAPPY_HEADER_BYTES = 16;
 
@@ -90,6 +92,11 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     /** Returns a view of the first batch in a buffer, which must have the current format. */
     public static DefaultRecordBatch header(ByteBuffer bytes) {
         return (DefaultRecordBatch) MemoryRecords.readableRecords(bytes.slice()).firstBatch();
+    }
+
+    /** Returns whether a batch names a codec. Unlike Kafka's method, this accepts an unknown one. */
+    public static boolean hasCodec(ByteBuffer bytes) {
+        return (bytes.getShort(bytes.position() + ATTRIBUTES_AT) & CODEC_MASK) != 0;
     }
 
     @Override
@@ -213,8 +220,8 @@ public final class KafkaBatchReader implements NewBatch.KafkaRecords {
     }
 
     private ByteBuffer convert(ByteBuffer body) throws ServiceException {
-        BatchWriter out = new BatchWriter(body.remaining()
-                + Math.clamp((long) batch.countOrNull() * RECORD_GROWTH_BYTES, 0, body.remaining()));
+        BatchWriter out = new BatchWriter(
+                body.remaining() + Math.clamp((long) batch.countOrNull() * RECORD_GROWTH_BYTES, 0, body.remaining()));
         int keyless = 0;
         for (var record = new KafkaRecordParser(body); record.next(); ) {
             ByteBuffer key = record.key();

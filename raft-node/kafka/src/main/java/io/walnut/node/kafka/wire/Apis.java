@@ -31,7 +31,10 @@ public final class Apis {
         AbstractResponse handle(KafkaRequest<T> request) throws ServiceException;
     }
 
-    /** Like a {@link Handler}, but is called while earlier requests of its kind still wait for their results. */
+    /**
+     * Like a {@link Handler}, but is called while earlier requests of its kind still wait for their results. It must respect
+     * {@link KafkaRequest#mayBlock}.
+     */
     public interface PipelinedHandler<T extends AbstractRequest> {
         /** The result is empty if the client expects no response. */
         CompletableFuture<Optional<AbstractResponse>> handle(KafkaRequest<T> request) throws ServiceException;

@@ -1,6 +1,7 @@
 package io.walnut.node.kafka.wire;
 
 import io.grpc.netty.shaded.io.netty.buffer.ByteBuf;
+import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
 import io.grpc.netty.shaded.io.netty.buffer.Unpooled;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
@@ -20,6 +21,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -52,7 +54,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves one connection in a virtual thread of its own. Requests take effect and are answered in the order in which they arrive.
- * Only Produce requests overlap.
+ * Only Produce requests overlap. While that thread waits for the next request, the event loop serves small Produce requests itself, which
+ * saves waking a thread for each.
  */
 final class KafkaConnection {
     private static final Logger LOG = LoggerFactory.getLogger(KafkaConnection.class);
@@ -66,6 +69,9 @@ final class KafkaConnection {
 
     /** Requests up to this size do not wait for memory, so that heartbeats get through while producers wait. */
     private static final int SMALL_REQUEST_BYTES = 4 << 10;
+
+    /** A larger request would hold up the other connections of the event loop. */
+    private static final int QUICK_REQUEST_BYTES = 32 << 10;
 
     private static final int MAX_PIPELINED = 64;
     private static final Duration IDLE_TIME = Duration.ofMinutes(10);
@@ -124,14 +130,14 @@ final class KafkaConnection {
     private void run() {
         port.metrics.kafkaConnections.increment();
         try (input) {
-            int size = readSize();
+            int size = read(Integer.BYTES).getInt();
             var authentication = new KafkaAuthentication(socket);
             while (true) {
                 serve(size, authentication);
                 if (input.hasBytes()) {
                     Thread.yield(); // virtual threads are not preempted
                 }
-                size = readSize();
+                size = awaitRequest(authentication);
             }
         } catch (CloseConnectionException e) {
             port.metrics.kafkaDisconnects.inc();
@@ -152,8 +158,50 @@ final class KafkaConnection {
         }
     }
 
-    private int readSize() throws ExecutionException, InterruptedException {
-        return read(Integer.BYTES).getInt();
+    /** Returns the size of the next request that the event loop has not served. */
+    private int awaitRequest(KafkaAuthentication authentication) throws ExecutionException, InterruptedException {
+        ByteBuffer size = ByteBuffer.allocate(Integer.BYTES);
+        input.readUnless(size, bytes -> serveInEventLoop(bytes, authentication)).get();
+        return size.getInt(0);
+    }
+
+    /** Serves and consumes the first request in the bytes, unless it is incomplete, invalid or may have to wait. */
+    private boolean serveInEventLoop(ByteBuf bytes, KafkaAuthentication authentication) {
+        int start = bytes.readerIndex() + Integer.BYTES;
+        int size = bytes.readableBytes() < Integer.BYTES ? 0 : bytes.getInt(bytes.readerIndex());
+        while (!responses.isEmpty() && responses.getFirst().done.state() == Future.State.SUCCESS) {
+            responses.removeFirst();
+        }
+        if (size < KEY_AND_VERSION_BYTES
+                || size > Math.min(QUICK_REQUEST_BYTES, bytes.writerIndex() - start)
+                || bytes.getShort(start) != ApiKeys.PRODUCE.id
+                || socket.isUnauthenticated()
+                || authentication.expectsBareToken()
+                || responses.size() >= MAX_PIPELINED
+                || !channel.isWritable()) {
+            return false;
+        }
+        MemoryBudget.Reservation memory = port.requestMemory.newReservation();
+        CompletableFuture<?> answered = CompletableFuture.completedFuture(null);
+        try {
+            if (!memory.tryGrow(size, Duration.ZERO)) {
+                return false;
+            }
+            port.apis.requireSupported(bytes.getShort(start), bytes.getShort(start + Short.BYTES));
+            Parsed request = parse(ByteBuffer.wrap(ByteBufUtil.getBytes(bytes, start, size)));
+            memory.resize(size + request.heapBytes);
+            answered = respond(
+                    request,
+                    (responseMemory, buffers) ->
+                            dispatch(request, authentication, false, memory, responseMemory, buffers));
+        } catch (WouldBlockException | CloseConnectionException e) {
+            return false; // the virtual thread gets the same request, and reports any error
+        } finally {
+            var _ = answered.whenComplete((_, _) -> memory.close());
+        }
+        port.metrics.kafkaRequests.inc();
+        bytes.skipBytes(Integer.BYTES + size);
+        return true;
     }
 
     private ByteBuffer read(int bytes) throws ExecutionException, InterruptedException {
@@ -192,7 +240,7 @@ final class KafkaConnection {
             await(new Transfer(input.read(frame), memory), "send its request");
             Parsed request = parse(frame.flip());
             memory.resize(counted ? size + request.heapBytes : 0);
-            answered = answer(request.header, request.body, authentication, memory);
+            answered = answer(request, authentication, memory);
         } finally {
             var _ = answered.whenComplete((_, _) -> memory.close());
         }
@@ -230,37 +278,42 @@ final class KafkaConnection {
 
     /** Returns a future that completes when the request is no longer needed. */
     private CompletableFuture<?> answer(
-            RequestHeader header,
-            AbstractRequest body,
-            KafkaAuthentication authentication,
-            MemoryBudget.Reservation requestMemory)
+            Parsed request, KafkaAuthentication authentication, MemoryBudget.Reservation requestMemory)
             throws ExecutionException, InterruptedException {
+        if (request.body instanceof SaslAuthenticateRequest token) {
+            SaslAuthenticateResponseData login =
+                    authentication.logIn(token.data().authBytes());
+            var response = respond(request, (_, _) -> ready(new SaslAuthenticateResponse(login)));
+            awaitResponses(0);
+            requireLoggedIn(login);
+            return response;
+        }
+        return respond(request, (memory, buffers) -> switch (request.body) {
+            case ApiVersionsRequest versions ->
+                ready(port.apis.describe(
+                        versions.hasUnsupportedRequestVersion() ? Errors.UNSUPPORTED_VERSION : Errors.NONE));
+            case SaslHandshakeRequest handshake -> ready(authentication.handshake(handshake));
+            default -> dispatch(request, authentication, true, requestMemory, memory, buffers);
+        });
+    }
+
+    private interface Responder {
+        CompletableFuture<Optional<AbstractResponse>> start(MemoryBudget.Reservation memory, ResponseBuffers buffers);
+    }
+
+    /** Starts a response with memory of its own, and sends it when it is ready and its turn has come. */
+    private CompletableFuture<?> respond(Parsed request, Responder responder) {
         MemoryBudget.Reservation memory = port.responseMemory.newReservation();
         var buffers = new ResponseBuffers();
-        SaslAuthenticateResponseData login = null;
         CompletableFuture<Optional<AbstractResponse>> response;
         try {
-            response = switch (body) {
-                case ApiVersionsRequest versions ->
-                    ready(port.apis.describe(
-                            versions.hasUnsupportedRequestVersion() ? Errors.UNSUPPORTED_VERSION : Errors.NONE));
-                case SaslHandshakeRequest handshake -> ready(authentication.handshake(handshake));
-                case SaslAuthenticateRequest token -> {
-                    login = authentication.logIn(token.data().authBytes());
-                    yield ready(new SaslAuthenticateResponse(login));
-                }
-                default -> dispatch(header, body, authentication, requestMemory, memory, buffers);
-            };
+            response = responder.start(memory, buffers);
         } catch (RuntimeException | Error e) {
             buffers.close();
             memory.close();
             throw e;
         }
-        sendInOrder(header.toResponseHeader(), body.version(), response, memory, buffers);
-        if (login != null) {
-            awaitResponses(0);
-            requireLoggedIn(login);
-        }
+        sendInOrder(request.header.toResponseHeader(), request.body.version(), response, memory, buffers);
         return response;
     }
 
@@ -271,12 +324,14 @@ final class KafkaConnection {
     }
 
     private CompletableFuture<Optional<AbstractResponse>> dispatch(
-            RequestHeader header,
-            AbstractRequest body,
+            Parsed request,
             KafkaAuthentication authentication,
+            boolean mayBlock,
             MemoryBudget.Reservation requestMemory,
             MemoryBudget.Reservation responseMemory,
             ResponseBuffers buffers) {
+        RequestHeader header = request.header;
+        AbstractRequest body = request.body;
         String name = header.apiKey().name;
         ApiException failure;
         try {
@@ -295,7 +350,15 @@ final class KafkaConnection {
                     ClientInformation.EMPTY,
                     false);
             return port.apis.handle(new KafkaRequest<>(
-                    body, context, call, external, () -> !channel.isActive(), requestMemory, responseMemory, buffers));
+                    body,
+                    context,
+                    call,
+                    external,
+                    mayBlock,
+                    () -> !channel.isActive(),
+                    requestMemory,
+                    responseMemory,
+                    buffers));
         } catch (AccessRefusedException e) {
             Errors error = body instanceof MetadataRequest
                     ? Errors.TOPIC_AUTHORIZATION_FAILED

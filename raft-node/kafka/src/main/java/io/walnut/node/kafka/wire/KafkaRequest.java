@@ -10,6 +10,7 @@ import org.apache.kafka.common.requests.RequestContext;
  * A request of an authenticated client.
  *
  * @param external whether it came by the port for clients outside the cluster's network
+ * @param mayBlock false in the thread of the socket; see {@link WouldBlockException}
  * @param cancelled tells whether the connection has been closed
  * @param requestMemory what the request itself holds
  * @param responseMemory where a handler reserves the memory for a large response. It is released when the response has been sent
@@ -20,6 +21,7 @@ public record KafkaRequest<T extends AbstractRequest>(
         RequestContext context,
         CallContext call,
         boolean external,
+        boolean mayBlock,
         BooleanSupplier cancelled,
         MemoryBudget.Reservation requestMemory,
         MemoryBudget.Reservation responseMemory,
@@ -31,6 +33,14 @@ public record KafkaRequest<T extends AbstractRequest>(
 
     <U extends AbstractRequest> KafkaRequest<U> as(Class<U> type) {
         return new KafkaRequest<>(
-                type.cast(body), context, call, external, cancelled, requestMemory, responseMemory, responseBuffers);
+                type.cast(body),
+                context,
+                call,
+                external,
+                mayBlock,
+                cancelled,
+                requestMemory,
+                responseMemory,
+                responseBuffers);
     }
 }

@@ -13,6 +13,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,7 @@ final class SocketInput extends ChannelInboundHandlerAdapter implements AutoClos
     private final Queue<ByteBuf> received = new ArrayDeque<>();
     private int receivedCapacity;
     private @Nullable ByteBuffer target;
+    private @Nullable Predicate<ByteBuf> shortcut;
     private CompletableFuture<?> filled = new CompletableFuture<>();
     private int checksSinceRead;
     private boolean suspended;
@@ -47,6 +49,7 @@ final class SocketInput extends ChannelInboundHandlerAdapter implements AutoClos
     /** Fills a buffer. The future fails if the input ends or the timeout passes first. One call at a time may be pending. */
     synchronized CompletableFuture<?> read(ByteBuffer buffer) {
         target = buffer;
+        shortcut = null;
         checksSinceRead = 0;
         filled = new CompletableFuture<>();
         transfer();
@@ -54,6 +57,16 @@ final class SocketInput extends ChannelInboundHandlerAdapter implements AutoClos
             eventLoop.execute(this::adjustReading);
         }
         return filled;
+    }
+
+    /**
+     * Like {@link #read}, but until the first byte has been put into the buffer, the event loop offers new bytes to {@code shortcut}. That
+     * either consumes some of them and returns true, or leaves them alone. It runs only while the future is pending.
+     */
+    synchronized CompletableFuture<?> readUnless(ByteBuffer buffer, Predicate<ByteBuf> shortcut) {
+        CompletableFuture<?> result = read(buffer);
+        this.shortcut = shortcut;
+        return result;
     }
 
     /** Returns whether bytes have arrived that nobody has read. */
@@ -83,8 +96,15 @@ final class SocketInput extends ChannelInboundHandlerAdapter implements AutoClos
         }
         received.add(bytes);
         receivedCapacity += bytes.capacity();
+        while (isBeforeFirstByte() && shortcut != null && shortcut.test(bytes)) {
+            checksSinceRead = 0;
+        }
         transfer();
         adjustReading();
+    }
+
+    private boolean isBeforeFirstByte() {
+        return target != null && target.position() == 0 && !filled.isDone();
     }
 
     private synchronized void adjustReading() {

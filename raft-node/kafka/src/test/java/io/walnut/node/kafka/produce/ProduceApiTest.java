@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.UUID;
 import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.message.ProduceRequestData;
@@ -93,6 +94,29 @@ class ProduceApiTest {
             assertThat(produced(node).baseOffset()).isEqualTo(i);
         }
         assertThat(valuesOf(fetched(node))).hasSize(200).endsWith("0-199");
+    }
+
+    /** The event loop serves small uncompressed batches, and the connection's thread serves the others. */
+    @Test
+    void batchesKeepTheirOrderWhicheverThreadServesThem() throws Exception {
+        var random = new Random(1);
+        for (int next = 0; next < 600; ) {
+            int burst = random.nextInt(1, 6);
+            for (int i = next; i < next + burst; i++) {
+                node.send(produce(
+                        topic,
+                        1,
+                        MemoryRecords.withIdempotentRecords(
+                                random.nextInt(4) == 0 ? Compression.lz4().build() : Compression.NONE,
+                                42,
+                                (short) 0,
+                                i,
+                                record("k", "x".repeat(random.nextInt(4) == 0 ? 40_000 : 10)))));
+            }
+            for (int i = 0; i < burst; i++) {
+                assertThat(produced(node).baseOffset()).isEqualTo(next++);
+            }
+        }
     }
 
     @Test
@@ -226,7 +250,9 @@ class ProduceApiTest {
         List<String> served = new ArrayList<>();
         while (served.size() < sent.size()) {
             var response = fetch(node, fetch(topic, served.size(), 3 << 20));
-            assertThat(((MemoryRecords) response.records()).batches()).isNotEmpty().allMatch(each -> each.isValid());
+            assertThat(((MemoryRecords) response.records()).batches())
+                    .isNotEmpty()
+                    .allMatch(each -> each.isValid());
             served.addAll(valuesOf(response));
         }
         assertThat(served).isEqualTo(sent);
