@@ -87,13 +87,16 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
      * @throws IllegalStateException if the client has been closed before this reader was at its end
      */
     public @Nullable StoredRecord poll(Duration timeout) {
+        StoredRecord received = take();
+        if (received != null) {
+            return received; // without reading the clock, which costs as much as decoding a small record
+        }
         long from = clock.nanoTime();
         boolean late = false;
         long lateOffset = 0;
         while (true) {
-            StoredRecord record = fetcher.poll();
+            StoredRecord record = take();
             if (record != null) {
-                nextOffset = record.offset() + 1;
                 return record;
             }
             nextOffset = fetcher.nextOffset(); // beyond gaps, and records that do not match
@@ -110,6 +113,14 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
                 return null;
             }
         }
+    }
+
+    private @Nullable StoredRecord take() {
+        StoredRecord record = fetcher.poll();
+        if (record != null) {
+            nextOffset = record.offset() + 1;
+        }
+        return record;
     }
 
     /**
