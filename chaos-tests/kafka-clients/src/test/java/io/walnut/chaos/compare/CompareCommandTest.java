@@ -22,6 +22,7 @@ class CompareCommandTest {
                         "--seconds=0.1",
                         "--repetitions=1",
                         "--warm-up=0",
+                        "--first-warm-up=0",
                         "--kills=1",
                         "--rates=1000",
                         "--half-load=1000",

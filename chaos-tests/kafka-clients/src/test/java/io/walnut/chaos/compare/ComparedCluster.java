@@ -1,7 +1,10 @@
 package io.walnut.chaos.compare;
 
+import com.google.common.base.Splitter;
 import com.google.common.io.MoreFiles;
 import com.google.common.io.RecursiveDeleteOption;
+import io.walnut.client.Walnut;
+import io.walnut.node.grpc.admin.RemoteSnapshot;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -120,15 +123,26 @@ final class ComparedCluster implements AutoCloseable {
                 .get();
     }
 
-    /** Also waits until Kafka has deleted the directories, so that this work does not count for its next row. */
+    /** Also has the files deleted, so that this work does not count for the next row. Walnut deletes segments after a snapshot. */
     void deleteTopic(String topic) throws Exception {
         admin.deleteTopics(List.of(topic)).all().get();
+        if (system.isWalnut()) {
+            takeSnapshots();
+        }
         for (int id : running.keySet()) {
             await("the deletion of " + topic, () -> {
                 try (var files = Files.newDirectoryStream(directory.resolve("n" + id), topic + "-*")) {
                     return !files.iterator().hasNext();
                 }
             });
+        }
+    }
+
+    private void takeSnapshots() {
+        try (Walnut walnut = Walnut.connect(commands.nativeEndpoints())) {
+            for (String node : Splitter.on(',').split(commands.nativeEndpoints())) {
+                long _ = RemoteSnapshot.take(walnut.admin(), node);
+            }
         }
     }
 

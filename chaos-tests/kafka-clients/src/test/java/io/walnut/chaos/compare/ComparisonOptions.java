@@ -26,7 +26,7 @@ final class ComparisonOptions {
     int repetitions = 3;
 
     @Option(names = "--seconds", paramLabel = "SECONDS", description = "Length of a round.")
-    double seconds = 4;
+    double seconds = 3;
 
     @Option(names = "--warm-up", paramLabel = "SECONDS", description = "Longest warm-up of a row.")
     double warmUp = 40;
@@ -34,8 +34,8 @@ final class ComparisonOptions {
     @Option(
             names = "--first-warm-up",
             paramLabel = "SECONDS",
-            description = "A higher limit for the first load on a cluster, and for the row clients.")
-    double firstWarmUp = 0;
+            description = "A higher limit for the first load on a cluster.")
+    double firstWarmUp = 120;
 
     @Option(names = "--kills", paramLabel = "N", description = "Rounds of the row failover.")
     int kills = 3;

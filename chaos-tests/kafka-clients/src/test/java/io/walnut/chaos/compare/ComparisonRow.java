@@ -2,15 +2,18 @@ package io.walnut.chaos.compare;
 
 import java.util.Locale;
 
-/** The workloads, in the order in which they run. Those that disturb a cluster most come last. */
+/**
+ * The workloads, in the order in which they run. Small requests come first, because only they make the code that runs once per request hot
+ * in reasonable time. The workloads that disturb a cluster most come last.
+ */
 enum ComparisonRow {
     START_UP("start of a new cluster to the first acknowledgement", "s"),
+    CLIENTS("16 clients, 1 in flight each", "records/s"),
+    LATENCY("1 KiB, 1 in flight, p50", "ms"),
     SATURATED_1K("1 KiB, saturated", "records/s"),
     MEMORY("anonymous memory of the largest node under load", "MB"),
     SATURATED_100("100 B, saturated", "records/s"),
     LZ4("1 KiB, saturated, lz4", "records/s"),
-    CLIENTS("16 clients, 1 in flight each", "records/s"),
-    LATENCY("1 KiB, 1 in flight, p50", "ms"),
     HALF_LOAD("p99 of single appends beside", "ms"),
     FIXED_RATE("p99 from the due time at", "ms"),
     END_TO_END("producer to consumer, mean", "ms"),

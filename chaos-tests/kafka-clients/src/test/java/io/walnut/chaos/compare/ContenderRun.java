@@ -114,7 +114,7 @@ final class ContenderRun {
             var rule = new WarmUpRule(warmUpLimit());
             ProcessorTime time;
             do {
-                time = round(Math.min(1, options.seconds), cluster.pids(0));
+                time = round(options.seconds, cluster.pids(0));
             } while (!rule.endsAfter(time));
             rounds.clear();
         }
@@ -123,9 +123,7 @@ final class ContenderRun {
             if (row == ComparisonRow.MEMORY) {
                 return 0;
             }
-            // Code that runs once per request gets hot only with many small requests, which the row "clients" is the
-            // first to send.
-            boolean first = cold || row == ComparisonRow.CLIENTS;
+            boolean first = cold;
             cold = false;
             if (first) {
                 return Math.max(options.firstWarmUp, options.warmUp);
