@@ -29,13 +29,13 @@ final class ComparisonOptions {
     double seconds = 3;
 
     @Option(names = "--warm-up", paramLabel = "SECONDS", description = "Longest warm-up of a row.")
-    double warmUp = 40;
+    double warmUp = 24;
 
     @Option(
             names = "--first-warm-up",
             paramLabel = "SECONDS",
             description = "A higher limit for the first load on a cluster.")
-    double firstWarmUp = 120;
+    double firstWarmUp = 90;
 
     @Option(names = "--kills", paramLabel = "N", description = "Rounds of the row failover.")
     int kills = 3;
