@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -336,6 +337,17 @@ public final class Wal implements AutoCloseable {
      */
     public Scrub scrub(long bytesPerSecond, ScrubListener listener) throws WalException {
         return new Scrub(engine.scrub(new Scrubbing.Every(Duration.ZERO, bytesPerSecond), listener));
+    }
+
+    /**
+     * Lets a busy log without {@link WalOptions#pastPageCache} bypass the page cache for as long as a condition holds, which saves processor
+     * time. This applies to new segments whose first write is large. A segment goes back to the page cache when it is read, or when its
+     * writes become small.
+     *
+     * @param condition whether new records are unlikely to be read soon. The writing threads call it, so it must not block
+     */
+    public void bypassPageCacheWhile(BooleanSupplier condition) {
+        engine.bypassPageCacheWhile(Objects.requireNonNull(condition));
     }
 
     /** How durable writes reach the disk, and why. */

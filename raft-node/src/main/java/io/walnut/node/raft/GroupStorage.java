@@ -131,6 +131,7 @@ public final class GroupStorage implements StateStorage {
                     groupId,
                     seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
             onLogInstalled.accept(division);
+            opened.bypassPageCacheWhile(() -> !division.getInfo().isLeader());
         } catch (IOException | RuntimeException e) {
             opened.close();
             throw e;

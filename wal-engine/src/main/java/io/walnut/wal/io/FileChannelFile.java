@@ -34,7 +34,9 @@ final class FileChannelFile implements StorageFile {
     private volatile @Nullable ZerosAhead zeros; // null unless the file was reserved
 
     private final DurableChannels synced;
-    private final @Nullable DurableChannels direct; // null if writes must not bypass the page cache
+    private final @Nullable DurableChannels direct; // null if no write may bypass the page cache
+    private final boolean pastPageCache; // whether every write does so, if it can
+    private final @Nullable DirectPhase directPhase; // has an effect only if the file was reserved
     private volatile boolean directUnsupported; // by the file system
     /**
      * The channel for syncs. Opened before the first write: a channel that is opened after a write-back failure does not get
@@ -42,12 +44,19 @@ final class FileChannelFile implements StorageFile {
      */
     private volatile @Nullable AsynchronousFileChannel syncs;
 
-    FileChannelFile(Path path, FileChannel channel, boolean writable, boolean pastPageCache) {
+    FileChannelFile(
+            Path path,
+            FileChannel channel,
+            boolean writable,
+            boolean pastPageCache,
+            @Nullable DirectPhase directPhase) {
         this.path = path;
         this.channel = channel;
         this.writable = writable;
+        this.pastPageCache = pastPageCache;
+        this.directPhase = directPhase;
         this.synced = new DurableChannels(path);
-        this.direct = pastPageCache
+        this.direct = pastPageCache || directPhase != null
                 ? DirectOption.INSTANCE
                         .map(option -> new DurableChannels(path, option))
                         .orElse(null)
@@ -55,7 +64,7 @@ final class FileChannelFile implements StorageFile {
     }
 
     static FileChannelFile open(Path path, boolean writable, boolean pastPageCache) throws IOException {
-        return new FileChannelFile(path, openChannel(path, writable), writable, pastPageCache);
+        return new FileChannelFile(path, openChannel(path, writable), writable, pastPageCache, null);
     }
 
     private static FileChannel openChannel(Path path, boolean writable) throws IOException {
@@ -70,6 +79,7 @@ final class FileChannelFile implements StorageFile {
 
     @Override
     public int read(ByteBuffer target, long position) throws IOException {
+        endDirectPhase();
         int start = target.position();
         uninterrupted(current -> {
             target.position(start);
@@ -106,6 +116,7 @@ final class FileChannelFile implements StorageFile {
 
     @Override
     public void write(ByteBuffer source, long position) throws IOException {
+        endDirectPhase();
         touch(position + source.remaining());
         int start = source.position();
         try {
@@ -125,19 +136,32 @@ final class FileChannelFile implements StorageFile {
     public void writeDurably(ByteBuffer source, long position) throws IOException {
         checkOpen();
         ZerosAhead ahead = zeros;
-        if (ahead != null) {
+        if (ahead == null) {
+            if (pastPageCache && tryDirectWrite(source, position)) {
+                return;
+            }
+        } else if (directPhase != null
+                && directPhase.tryWrite(source.remaining(), () -> tryDirectWrite(source, position))) {
+            return;
+        } else {
             ahead.beforeDurable(
                     position, source.remaining(), (bytes, at) -> writeDurably(synced, synced.take(), bytes, at));
         }
-        DurableChannels channels = direct;
-        FileChannel channel = channels == null || directUnsupported || !Blocks.areWhole(source, position)
-                ? null
-                : takeDirect(channels);
-        if (channels != null && channel != null) {
-            writeDurably(channels, channel, source, position);
-        } else {
-            writeDurably(synced, synced.take(), source, position);
+        writeDurably(synced, synced.take(), source, position);
+    }
+
+    /** Returns false, without having written, if the write cannot bypass the page cache. */
+    private boolean tryDirectWrite(ByteBuffer source, long position) throws IOException {
+        if (direct == null || directUnsupported || !Blocks.areWhole(source, position)) {
+            return false;
         }
+        FileChannel channel = takeDirect(direct);
+        if (channel == null) {
+            return false;
+        }
+        touch(position + source.remaining());
+        writeDurably(direct, channel, source, position);
+        return true;
     }
 
     /** Borrows a channel for direct I/O, or returns null if none can be opened. */
@@ -206,14 +230,20 @@ final class FileChannelFile implements StorageFile {
         }
     }
 
-    /** Only for writes through the page cache. Direct writes to reserved blocks do not run in parallel on every file system. */
+    /** Not if all writes bypass the page cache. Direct writes to reserved blocks do not run in parallel on every file system. */
     @Override
     public boolean reserve(long bytes) {
-        if (direct != null || !LinuxFiles.reserve(path, bytes)) {
+        if ((pastPageCache && direct != null) || !LinuxFiles.reserve(path, bytes)) {
             return false;
         }
         zeros = new ZerosAhead(bytes);
         return true;
+    }
+
+    private void endDirectPhase() {
+        if (directPhase != null) {
+            directPhase.end();
+        }
     }
 
     private void touch(long end) {
@@ -225,6 +255,7 @@ final class FileChannelFile implements StorageFile {
 
     @Override
     public void setLength(long bytes) throws IOException {
+        endDirectPhase();
         touch(Long.MAX_VALUE);
         try {
             uninterrupted(current -> {
@@ -249,6 +280,7 @@ final class FileChannelFile implements StorageFile {
 
     @Override
     public MemorySegment map(Arena arena, long position, long bytes) throws IOException {
+        endDirectPhase();
         MemorySegment[] mapped = new MemorySegment[1];
         uninterrupted(current -> mapped[0] = current.map(MapMode.READ_ONLY, position, bytes, arena));
         return mapped[0];

@@ -16,6 +16,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,6 +29,7 @@ public final class FileChannelStorage implements Storage {
     private final boolean inspecting; // creates no lock file
     private final boolean pastPageCache;
     private final String reason;
+    private volatile BooleanSupplier bypassWanted = () -> false;
 
     /**
      * Opens a directory, and creates it and its missing parents durably. Writes go through the page cache.
@@ -119,7 +121,8 @@ public final class FileChannelStorage implements Storage {
                     FileChannel.open(
                             path, StandardOpenOption.CREATE_NEW, StandardOpenOption.READ, StandardOpenOption.WRITE),
                     true,
-                    pastPageCache);
+                    pastPageCache,
+                    pastPageCache ? null : new DirectPhase(() -> bypassWanted.getAsBoolean()));
         } catch (FileSystemException e) {
             throw IoErrors.typed(e, path);
         }
@@ -236,6 +239,13 @@ public final class FileChannelStorage implements Storage {
         }
         Optional<LockFile> held = LockFile.holdExisting(directory, LOCK_FILE);
         return held.isPresent() ? held.get() : () -> {};
+    }
+
+    @Override
+    public void bypassPageCacheWhile(BooleanSupplier condition) {
+        if (supportsDirectBlocks(directory)) {
+            bypassWanted = condition;
+        }
     }
 
     @Override

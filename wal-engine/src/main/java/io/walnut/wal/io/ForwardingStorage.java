@@ -7,6 +7,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * A storage that forwards its calls to another one. Subclasses override the calls that they change, and {@link #wrap} the
@@ -35,6 +36,11 @@ public abstract class ForwardingStorage implements Storage {
     @Override
     public StorageFile open(String name, boolean writable) throws IOException {
         return wrap(name, storage.open(name, writable));
+    }
+
+    @Override
+    public void bypassPageCacheWhile(BooleanSupplier condition) {
+        storage.bypassPageCacheWhile(condition);
     }
 
     @Override

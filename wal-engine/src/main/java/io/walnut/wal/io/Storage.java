@@ -4,6 +4,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * A directory of files.
@@ -77,6 +78,9 @@ public interface Storage extends AutoCloseable {
     default DurableWrites durableWrites(int depth) throws IOException {
         return new SequentialWrites(depth);
     }
+
+    /** A hint, which the default implementation ignores. See {@link io.walnut.wal.Wal#bypassPageCacheWhile}. */
+    default void bypassPageCacheWhile(BooleanSupplier condition) {}
 
     /** Returns how durable writes reach the disk, and why. */
     default BackendInUse backend() {

@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
  * do not, so a busy log writes its bytes only once. Thread-safe.
  */
 final class ZerosAhead {
-    private static final int SMALL_BYTES = 32 << 10;
+    static final int SMALL_BYTES = 32 << 10;
     /** So many small writes in a row show that no large one is about to pass the zeros. */
-    private static final int SMALL_IN_A_ROW = 8;
+    static final int SMALL_IN_A_ROW = 8;
 
     private static final int AHEAD_BYTES = 1 << 20;
     private static @Nullable ByteBuffer shared;

@@ -32,13 +32,15 @@ final class PowerCutWriter {
     enum Way {
         PAST_PAGE_CACHE,
         PAGE_CACHE,
+        /** Each segment begins with direct writes, and may change to the page cache. */
+        DIRECT_AT_FIRST,
         /** Also bypassing the page cache, with several writes in flight: no append waits for the previous one. */
         IO_URING;
 
         WalOptions options() {
             return WalOptions.defaults()
                     .withSizes(256 << 10, 64 << 10, 1 << 20)
-                    .withPastPageCache(this != PAGE_CACHE)
+                    .withPastPageCache(this != PAGE_CACHE && this != DIRECT_AT_FIRST)
                     .withBackend(this == IO_URING ? Backend.IO_URING : Backend.PORTABLE);
         }
     }
@@ -63,6 +65,7 @@ final class PowerCutWriter {
         String run = arguments[2];
         Way way = Way.valueOf(arguments[1]);
         Wal wal = Wal.open(Path.of(arguments[0]), way.options());
+        wal.bypassPageCacheWhile(() -> way == Way.DIRECT_AT_FIRST);
         List<Thread> threads = new ArrayList<>();
         for (int i = 0; i < THREADS; i++) {
             int thread = i;

@@ -53,6 +53,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -361,6 +362,10 @@ public final class Engine {
 
     public SealedFiles sealedFiles() {
         return rewriter;
+    }
+
+    public void bypassPageCacheWhile(BooleanSupplier condition) {
+        state.storage.bypassPageCacheWhile(condition);
     }
 
     // ---- monitoring
