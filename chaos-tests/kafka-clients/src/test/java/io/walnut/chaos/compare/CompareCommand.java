@@ -38,10 +38,13 @@ public final class CompareCommand implements Callable<Integer> {
             names = "--combine",
             arity = "1..*",
             paramLabel = "DIR",
-            description = "Measure nothing, and report the results of these earlier runs.")
+            description = "Measure nothing, and report all results of these earlier runs.")
     List<Path> combine = new ArrayList<>();
 
-    @Option(names = "--help", usageHelp = true, description = "Show this help.")
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            description = "Show this help.")
     boolean help;
 
     private final List<RowMeasurement> results = new ArrayList<>();
@@ -63,6 +66,11 @@ public final class CompareCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         options.validate();
+        boolean reportsOwnResults = combine.equals(List.of(options.out));
+        if (Files.exists(options.out.resolve(RESULTS)) && !reportsOwnResults) {
+            throw new IOException(
+                    options.out + " already has results; choose another --out, and join the runs with --combine");
+        }
         for (Path run : combine) {
             results.addAll(RowMeasurement.readAll(run.resolve(RESULTS)));
         }
@@ -82,10 +90,6 @@ public final class CompareCommand implements Callable<Integer> {
         if (!Files.exists(Path.of("/proc/stat"))) {
             throw new IOException("the comparison needs Linux, because it reads processor times from /proc");
         }
-        if (Files.exists(options.out.resolve(RESULTS))) {
-            throw new IOException(
-                    options.out + " already has results; choose another --out, and join the runs with --combine");
-        }
         if (options.rows.contains(ComparisonRow.FIXED_RATE)) {
             Plot.requireDrawing("the row fixed-rate", new CommandLine(new CompareCommand()));
         }
@@ -101,6 +105,7 @@ public final class CompareCommand implements Callable<Integer> {
 
     /** Takes rows from the queue and measures them on a new cluster. A failure ends the cluster, whose state is then unknown. */
     private void measureUntilFailure(Contender system, Queue<ComparisonRow> rows, String setup) throws Exception {
+        System.err.println(system + ": starting a cluster");
         try (var cluster = new ComparedCluster(system, options)) {
             var run = new ContenderRun(system, cluster, options, setup);
             while (!rows.isEmpty()) {
@@ -139,9 +144,10 @@ public final class CompareCommand implements Callable<Integer> {
         results.add(result);
         result.appendTo(options.out.resolve(RESULTS));
         System.err.printf(
-                "%s %s: %s %s, took %.0f s. %s%n",
+                "%s %s (%s): %s %s, took %.0f s. %s%n",
                 result.system(),
                 result.row(),
+                result.title(),
                 result.rounds().stream()
                         .map(round -> Spread.text(round.value()))
                         .toList(),

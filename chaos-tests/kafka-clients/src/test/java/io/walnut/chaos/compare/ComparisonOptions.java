@@ -5,7 +5,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import picocli.CommandLine.Option;
@@ -51,7 +50,7 @@ final class ComparisonOptions {
             names = "--half-load",
             paramLabel = "RATE",
             description = "Records per second of the background load in the row half-load.")
-    int halfLoad = 30_000;
+    int halfLoad = 40_000;
 
     @Option(
             names = "--jvm-option",
@@ -66,14 +65,21 @@ final class ComparisonOptions {
     Path out = Path.of("target", "compare-" + Instant.now().getEpochSecond());
 
     void validate() {
-        if (repetitions < 1 || kills < 1 || halfLoad < 1 || rates.isEmpty() || Collections.min(rates) < 1) {
-            throw new IllegalArgumentException("--repetitions, --kills, --rates and --half-load must be at least 1");
-        }
+        requirePositive("--repetitions", repetitions);
+        requirePositive("--kills", kills);
+        requirePositive("--half-load", halfLoad);
+        rates.forEach(rate -> requirePositive("one of --rates, which commas separate,", rate));
         if (!(seconds >= 0.1 && seconds <= 60)) {
             throw new IllegalArgumentException("--seconds is " + seconds + "; expected 0.1 to 60");
         }
         if (!(warmUp >= 0 && firstWarmUp >= 0)) {
             throw new IllegalArgumentException("--warm-up and --first-warm-up must be at least 0");
+        }
+    }
+
+    private static void requirePositive(String name, int value) {
+        if (value < 1) {
+            throw new IllegalArgumentException(name + " is " + value + "; expected at least 1");
         }
     }
 
@@ -91,7 +97,8 @@ final class ComparisonOptions {
     }
 
     String describe() {
-        return repetitions + " rounds of " + Spread.text(seconds) + " s after at most " + Spread.text(warmUp)
+        return "rounds of steady loads: " + repetitions + " of " + Spread.text(seconds) + " s after at most "
+                + Spread.text(warmUp)
                 + " s of warm-up"
                 + (firstWarmUp > warmUp ? " (" + Spread.text(firstWarmUp) + " s at first)" : "")
                 + (Files.exists(distribution().resolve("lib/walnut.aot")) ? "; Walnut has an AOT cache" : "")

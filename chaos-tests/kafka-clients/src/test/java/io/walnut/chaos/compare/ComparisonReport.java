@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.DoubleStream;
 import java.util.stream.Stream;
 import javax.imageio.ImageIO;
 import org.knowm.xchart.XYChart;
@@ -41,6 +42,8 @@ final class ComparisonReport {
     String markdown() {
         var text = new StringBuilder("# Walnut and Kafka\n\n");
         all.stream().map(RowMeasurement::setup).distinct().forEach(setup -> text.append("- " + setup + "\n"));
+        systems.forEach(system -> text.append("- `" + system + "` is " + system.description + ".\n"));
+        text.append("- docs/reference/performance.md explains the workloads and the warnings.\n");
         figures(text);
         ratios(text);
         processorTime(text);
@@ -56,15 +59,19 @@ final class ComparisonReport {
         text.append(
                 "\nEach figure is the median of its rounds, with their range. A figure with (!) has a warning below.\n\n");
         header(text, systems.stream().map(Contender::toString).toList());
-        rows.forEach((title, row) -> line(
-                text,
-                title + ", " + row.getFirst().row().unit(),
-                systems.stream()
-                        .map(system -> spread(row, system, RoundResult::value)
-                                        .map(Spread::text)
-                                        .orElse("-")
-                                + mark(row, List.of(system)))
-                        .toList()));
+        rows.forEach((title, row) -> {
+            ComparisonRow kind = row.getFirst().row();
+            if (kind == ComparisonRow.FIXED_RATE) {
+                line(text, title.replace("p99", "p50") + ", " + kind.unit(), cells(row, RoundResult::medianMillis));
+            }
+            line(text, title + ", " + kind.unit(), cells(row, RoundResult::value));
+        });
+    }
+
+    private List<String> cells(List<RowMeasurement> row, ToDoubleFunction<RoundResult> value) {
+        return systems.stream()
+                .map(system -> spread(row, system, value).map(Spread::text).orElse("-") + mark(row, List.of(system)))
+                .toList();
     }
 
     private void ratios(StringBuilder text) {
@@ -98,7 +105,11 @@ final class ComparisonReport {
     }
 
     private void processorTime(StringBuilder text) {
-        text.append("\n## Processor time\n\nSeconds per GB of values / microseconds per record.\n\n");
+        if (all.stream().noneMatch(each -> each.row().isSteady())) {
+            return;
+        }
+        text.append("\n## Processor time\n\nEach cell has the processor time of a workload in two units: "
+                + "seconds per GB of values / microseconds per record.\n\n");
         header(text, List.of("system", "client", "leader", "follower", "follower", "all"));
         rows.forEach((title, row) -> {
             for (Contender system : systems) {
@@ -146,7 +157,6 @@ final class ComparisonReport {
                 .xAxisTitle("offered records of 1 KiB per second")
                 .yAxisTitle("ms")
                 .build();
-        var range = new DoubleSummaryStatistics();
         for (Contender system : systems) {
             List<Integer> rates = new ArrayList<>();
             List<Double> latencies = new ArrayList<>();
@@ -155,7 +165,6 @@ final class ComparisonReport {
                     spread(row, system, millis).ifPresent(latency -> {
                         rates.add(row.getFirst().offeredRate());
                         latencies.add(latency.median());
-                        range.accept(latency.median());
                     });
                 }
             }
@@ -163,7 +172,12 @@ final class ComparisonReport {
                 chart.addSeries(system.toString(), rates, latencies);
             }
         }
-        // A logarithmic axis has labels only if it ends at powers of ten.
+        DoubleSummaryStatistics range = all.stream()
+                .filter(each -> each.row() == ComparisonRow.FIXED_RATE)
+                .flatMap(each -> each.rounds().stream())
+                .flatMapToDouble(round -> DoubleStream.of(round.medianMillis(), round.value()))
+                .summaryStatistics();
+        // Both charts have the same axis. A logarithmic one has labels only if it ends at powers of ten.
         chart.getStyler()
                 .setYAxisLogarithmic(true)
                 .setYAxisMin(Math.pow(10, Math.floor(Math.log10(range.getMin()))))

@@ -55,6 +55,23 @@ class ComparisonReportTest {
     }
 
     @Test
+    void aFixedRateHasItsMedianToo() {
+        var fixed = new RowMeasurement(
+                Contender.KAFKA,
+                ComparisonRow.FIXED_RATE,
+                2000,
+                "a machine",
+                List.of(new RoundResult(9, 1000, 2, false)),
+                CLEAN,
+                "");
+        assertThat(new ComparisonReport(List.of(fixed)).markdown())
+                .contains(
+                        "| p50 from the due time at 2,000 records/s, ms | 2 |",
+                        "| p99 from the due time at 2,000 records/s, ms | 9 |",
+                        "before they are on a disk");
+    }
+
+    @Test
     void failedRowHasNoFigureAndNoRatio() {
         var failed = new RowMeasurement(
                 Contender.KAFKA, ComparisonRow.SATURATED_100, 0, "a machine", List.of(), null, "failed: full");

@@ -4,14 +4,16 @@ import java.util.Locale;
 
 /** A server together with the client that drives it. */
 enum Contender {
-    /** Walnut with Kafka's clients and tools. */
-    WALNUT,
-    /** Walnut with its own client. */
-    WALNUT_NATIVE,
-    /** Kafka, which by default acknowledges records before they are on a disk. */
-    KAFKA,
-    /** Kafka with a sync after every write. */
-    KAFKA_SYNC;
+    WALNUT("Walnut with Kafka's clients; a majority syncs each record"),
+    WALNUT_NATIVE("Walnut with its own client; a majority syncs each record"),
+    KAFKA("Kafka, which by default acknowledges records before they are on a disk"),
+    KAFKA_SYNC("Kafka with a sync after every write");
+
+    final String description;
+
+    Contender(String description) {
+        this.description = description;
+    }
 
     boolean isWalnut() {
         return this == WALNUT || this == WALNUT_NATIVE;
