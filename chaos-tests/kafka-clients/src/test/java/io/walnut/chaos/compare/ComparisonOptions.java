@@ -28,13 +28,13 @@ final class ComparisonOptions {
     double seconds = 3;
 
     @Option(names = "--warm-up", paramLabel = "SECONDS", description = "Longest warm-up of a row.")
-    double warmUp = 24;
+    double warmUp = 60;
 
     @Option(
             names = "--first-warm-up",
             paramLabel = "SECONDS",
             description = "A higher limit for the first load on a cluster.")
-    double firstWarmUp = 90;
+    double firstWarmUp = 180;
 
     @Option(names = "--kills", paramLabel = "N", description = "Rounds of the row failover.")
     int kills = 3;
@@ -50,7 +50,7 @@ final class ComparisonOptions {
             names = "--half-load",
             paramLabel = "RATE",
             description = "Records per second of the background load in the row half-load.")
-    int halfLoad = 40_000;
+    int halfLoad = 50_000;
 
     @Option(
             names = "--jvm-option",
