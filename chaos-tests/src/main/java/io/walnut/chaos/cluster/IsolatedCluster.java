@@ -3,7 +3,9 @@ package io.walnut.chaos.cluster;
 import io.walnut.chaos.cluster.network.LinkRules;
 import io.walnut.chaos.cluster.network.Network;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -88,10 +90,13 @@ abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits
 
     private void cutPower(List<Node> nodes, boolean backToKept) throws IOException {
         Processes processes = processes();
-        if (pausesBeforePowerCut()) {
+        boolean paused = pausesBeforePowerCut();
+        if (paused) {
             for (Node node : nodes) {
                 processes.pause(node);
             }
+        } else {
+            addToOutputs(nodes, Outputs.DISK_OFF);
         }
         for (Node node : nodes) {
             disk(node).cutPower();
@@ -101,6 +106,16 @@ abstract sealed class IsolatedCluster implements Cluster, Network, Disks permits
         }
         for (Node node : nodes) {
             disk(node).restorePower(backToKept);
+        }
+        if (!paused) {
+            addToOutputs(nodes, Outputs.DISK_ON);
+        }
+    }
+
+    private void addToOutputs(List<Node> nodes, String line) throws IOException {
+        Outputs outputs = ability(Outputs.class).orElseThrow();
+        for (Node node : nodes) {
+            Files.writeString(outputs.output(node), line + "\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         }
     }
 

@@ -6,6 +6,7 @@ import io.walnut.chaos.fault.FaultClass;
 import io.walnut.chaos.fault.Nemesis;
 import io.walnut.chaos.history.HistoryReader;
 import io.walnut.chaos.history.Operation;
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -18,7 +19,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Finds reports of damaged files in the output of the nodes, and terms that a node has forgotten at a restart. The cluster
@@ -63,11 +63,23 @@ final class DamageReports {
         for (Cluster.Node node : cluster.nodes()) {
             Path output = outputs.get().output(node);
             if (Files.exists(output)) {
-                try (Stream<String> lines = Files.lines(output, StandardCharsets.ISO_8859_1)) {
-                    lines.filter(line -> REPORT.matcher(line).find())
-                            .limit(MOST)
-                            .forEach(line -> reports.add(node.id() + ": " + line.strip()));
+                reportsIn(output).forEach(line -> reports.add(node.id() + ": " + line));
+            }
+        }
+        return reports;
+    }
+
+    /** Leaves out what a node has printed while its disk had no power, because it could not read any file then. */
+    private static List<String> reportsIn(Path output) throws IOException {
+        List<String> reports = new ArrayList<>();
+        boolean diskOn = true;
+        try (BufferedReader lines = Files.newBufferedReader(output, StandardCharsets.ISO_8859_1)) {
+            for (String line = lines.readLine(); line != null && reports.size() < MOST; line = lines.readLine()) {
+                if (diskOn && REPORT.matcher(line).find()) {
+                    reports.add(line.strip());
                 }
+                // The harness may add its line to one that the node has not finished.
+                diskOn = line.endsWith(Outputs.DISK_ON) || (diskOn && !line.endsWith(Outputs.DISK_OFF));
             }
         }
         return reports;

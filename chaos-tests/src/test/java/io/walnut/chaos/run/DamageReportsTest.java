@@ -61,6 +61,23 @@ class DamageReportsTest {
     }
 
     @Test
+    void aReportCountsBeforeAndAfterAPowerCutButNotWhileTheDiskIsOff() throws Exception {
+        Files.write(
+                directory.resolve("n1"),
+                List.of(
+                        "file 1 needs a repair: block 0 is damaged",
+                        Outputs.DISK_OFF,
+                        "file 2 needs a repair: Input/output error",
+                        "file 3 needs a repair: it is missing",
+                        "an unfinished line" + Outputs.DISK_ON,
+                        "file 4 needs a repair: Input/output error"));
+        assertThat(unexplained(FaultClass.POWER_CUT_ALL))
+                .containsExactly(
+                        "n1: file 1 needs a repair: block 0 is damaged",
+                        "n1: file 4 needs a repair: Input/output error");
+    }
+
+    @Test
     void aTermThatIsForgotten() throws Exception {
         assertThat(unexplained(FaultClass.POWER_CUT_ALL)).isEmpty();
         write(3, 5, 4, 5);
