@@ -12,7 +12,7 @@ import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.HeapUsage;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -32,7 +32,6 @@ final class LogMaintenance implements AutoCloseable {
     private final RaftGroupNode group;
     private final GroupLeader leader;
     private final PageReader pages;
-    private final boolean servesKafka;
     private final int entryBytes;
     private final ProducerExpiry producers;
     private final RetentionScheduler retention;
@@ -50,7 +49,6 @@ final class LogMaintenance implements AutoCloseable {
         this.group = group;
         this.leader = leader;
         this.entryBytes = config.limits().entryBytes();
-        this.servesKafka = config.kafka().enabled();
         this.pages = group.logs().pages();
         this.producers = new ProducerExpiry(
                 config.heap().producerIdleTime(),
@@ -94,16 +92,16 @@ final class LogMaintenance implements AutoCloseable {
     private int neededStateVersion() {
         HeapUsage usage = leader.heap().usage();
         // A cluster without logs has nothing to roll back, and should not need all members for its first topic.
-        if ((servesKafka && group.logs().size() == 0)
+        if (group.logs().size() == 0
                 // A standby is often out of reach later, and a leader of an older release would make it a plain
                 // learner.
                 || group.members().stream().anyMatch(Member::isStandby)
                 || group.logs().needsIndexFiles()
                 || producers.needsUpgrade()
                 || leader.heap().smallestLimit().isStrainedByBatches(usage)) {
-            return LogIndex.VERSION;
+            return StateVersion.latest();
         }
-        return dueRewind().map(Command::stateVersion).orElse(LogIndex.SETTINGS_VERSION);
+        return dueRewind().map(Command::stateVersion).orElse(StateVersion.SETTINGS);
     }
 
     /** Sets the time of the logs back if it is ahead of the clocks of a majority. Does not block. */

@@ -14,7 +14,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.node.explain.ClusterView;
 import io.walnut.node.explain.MemberSurvey;
 import io.walnut.node.explain.Plans;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -86,7 +86,7 @@ class RollingUpgradeTest {
             assertThatThrownBy(alarms::list, "the old version has no alarms").isInstanceOf(WalnutException.class);
             Await.until("the check passes", () -> {
                 ClusterView view = ClusterView.of(MemberSurvey.of(walnut, cluster.endpoints()), walnut.status());
-                return Plans.upgrade(view, view, LogIndex.VERSION).ok();
+                return Plans.upgrade(view, view, StateVersion.latest()).ok();
             });
             try (Walnut client = Walnut.connect(cluster.endpoints());
                     NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {

@@ -8,8 +8,8 @@ import io.walnut.cli.tail.TailCommand;
 import io.walnut.node.service.Batches;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -34,7 +34,7 @@ class AbortedRecordsTest {
         cluster.awaitReady();
         cluster.walnut.createLog("log");
         logId = cluster.walnut.describe("log").id();
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
         apply(new Command.InitTransactions(0, "t", 900_000, PRODUCER.producerId(), null));
     }
 

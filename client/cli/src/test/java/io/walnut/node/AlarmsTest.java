@@ -11,7 +11,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.node.explain.ClusterView;
 import io.walnut.node.explain.MemberSurvey;
 import io.walnut.node.explain.Plans;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -67,7 +67,7 @@ class AlarmsTest {
                             n3 -> assertThat(n3).contains("\"alarms\":[\"unreachable\"]"));
             ClusterView before = view(walnut, members);
             assertThat(Plans.recovery(before, before).reasons().getFirst()).startsWith("waits for you to start n3");
-            assertThat(Plans.upgrade(before, before, LogIndex.VERSION - 1)
+            assertThat(Plans.upgrade(before, before, StateVersion.latest() - 1)
                             .reasons()
                             .toString())
                     .contains("n3 does not answer", "refuse the data as newer");
@@ -91,7 +91,7 @@ class AlarmsTest {
                     () -> Plans.recovery(before, view(walnut, members)).ok());
             Members.await(
                     "ready for an upgrade",
-                    () -> Plans.upgrade(before, view(walnut, members), LogIndex.VERSION)
+                    () -> Plans.upgrade(before, view(walnut, members), StateVersion.latest())
                             .ok());
         }
     }

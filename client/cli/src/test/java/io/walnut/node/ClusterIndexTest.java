@@ -9,6 +9,7 @@ import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,7 +67,7 @@ class ClusterIndexTest {
         try (StorageCluster cluster = started()) {
             fill(cluster, 0, 4 * HEAP_BATCHES - 1);
             cluster.snapshot();
-            assertThat(index(cluster, 1).version()).isLessThan(LogIndex.FILES_VERSION);
+            assertThat(index(cluster, 1).version()).isLessThan(StateVersion.INDEX_FILES);
             assertThat(cluster.group(1).resolve(LogsState.DIRECTORY)).doesNotExist();
 
             fill(cluster, 4 * HEAP_BATCHES - 1, 150);

@@ -3,7 +3,7 @@ package io.walnut.node.retention;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -103,7 +103,7 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private void asLeader(Runnable work) {
         try {
-            if (leads.getAsBoolean() && pages.index().version() >= LogIndex.SETTINGS_VERSION) {
+            if (leads.getAsBoolean() && pages.index().version() >= StateVersion.SETTINGS) {
                 work.run();
             }
         } catch (CompletionException e) { // the leader has changed, or no majority answers

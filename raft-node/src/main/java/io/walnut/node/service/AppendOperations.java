@@ -10,11 +10,11 @@ import io.walnut.node.metrics.TracedAppend;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.KeyChecks;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -331,7 +331,7 @@ public final class AppendOperations {
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
             BatchCheck.check(producer, batch.count());
-            if (producer.transactional() && replica.stateVersion() < LogIndex.FILES_VERSION) {
+            if (producer.transactional() && replica.stateVersion() < StateVersion.TRANSACTIONS) {
                 // The state would refuse the whole entry, including the batches of other clients.
                 throw ServiceException.rejected(new Result.Rejection(
                         Result.Reason.UNKNOWN_TRANSACTION,
@@ -360,7 +360,7 @@ public final class AppendOperations {
                 condition(batch),
                 batch.writerEpoch(),
                 producer != null && producer.transactional(),
-                replica.stateVersion() >= LogIndex.FILES_VERSION ? checked.times : RecordTimes.UNKNOWN,
+                replica.stateVersion() >= StateVersion.RECORD_TIMES ? checked.times : RecordTimes.UNKNOWN,
                 checked.plain == null ? KeyChecks.NONE : keys.checks(call, batch, checked.plain, log, policy));
     }
 
@@ -392,15 +392,17 @@ public final class AppendOperations {
 
     /** Older releases cannot read such batches. While the cluster cannot switch, appends go on in Walnut's own encoding. */
     private boolean canStoreKafkaBatches(boolean worthAnUpgrade) {
-        if (worthAnUpgrade && replica.stateVersion() < LogIndex.VERSION && System.nanoTime() - nextUpgradeNanos >= 0) {
+        if (worthAnUpgrade
+                && replica.stateVersion() < StateVersion.KAFKA_BATCHES
+                && System.nanoTime() - nextUpgradeNanos >= 0) {
             nextUpgradeNanos = System.nanoTime() + UPGRADE_RETRY_NANOS;
             try {
-                leader.requireStateVersion(LogIndex.VERSION);
+                leader.requireStateVersion(StateVersion.KAFKA_BATCHES);
             } catch (ServiceException e) {
                 return false;
             }
         }
-        return replica.stateVersion() >= LogIndex.VERSION;
+        return replica.stateVersion() >= StateVersion.KAFKA_BATCHES;
     }
 
     private long condition(NewBatch batch) {

@@ -1,9 +1,9 @@
 package io.walnut.node.service;
 
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
@@ -43,7 +43,7 @@ public final class CursorOperations {
 
     private LogInfo move(CallContext call, LogInfo log, Command.CursorMove move) throws ServiceException {
         boolean conditional = move.expectedOffset() != Command.ANY_OFFSET || move.leaseEpoch() != Command.NO_EPOCH;
-        if (!conditional && replica.stateVersion() < LogIndex.SETTINGS_VERSION) {
+        if (!conditional && replica.stateVersion() < StateVersion.SETTINGS) {
             return wait.forChange(
                     call, leader.change(new Command.CommitCursor(log.name(), log.id(), move.cursor(), move.offset())));
         }

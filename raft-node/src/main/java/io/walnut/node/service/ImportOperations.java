@@ -7,11 +7,11 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -64,7 +64,7 @@ public final class ImportOperations {
         if (endOffset < 0 || expected < 0 || replacement < 0) {
             throw ServiceException.invalid("the offset and the epochs must not be negative");
         }
-        leader.requireStateVersion(LogIndex.VERSION);
+        leader.requireStateVersion(StateVersion.IMPORTS);
         if (epochOf(log) != replacement || log.endOffset() < endOffset) {
             Result _ = wait.forChange(
                     call, leader.apply(new Command.SkipOffsets(log.id(), endOffset, endOffset, expected, replacement)));

@@ -5,9 +5,9 @@ import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.wal.logs.FirstAppend;
 import io.walnut.wal.logs.KeyChecks;
 import io.walnut.wal.logs.KeyHash;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
@@ -74,7 +74,7 @@ final class KeyLookups {
         if (expectedOffset != KeyChecks.ABSENT) {
             ArgumentChecks.checkOffset(expectedOffset);
         }
-        leader.requireStateVersion(LogIndex.VERSION);
+        leader.requireStateVersion(StateVersion.KEY_CHECKS);
         fingerprintUntilNanos.set(slot(log), System.nanoTime() + CONDITION_MEMORY_NANOS);
         // In this order, every write of the key is seen by the state or by one of the two lookups.
         long writeCount = replica.keyWriteCount();
@@ -124,7 +124,7 @@ final class KeyLookups {
                     + MAX_IDEMPOTENCY_KEY_BYTES + ", such as the id of a request");
         }
         long contentHash = contentHash(records);
-        leader.requireStateVersion(LogIndex.VERSION);
+        leader.requireStateVersion(StateVersion.KEY_CHECKS);
         KeyHash id = KeyHash.of(ByteBuffer.allocate(Long.BYTES + text.length)
                 .putLong(log.id())
                 .put(text)

@@ -3,13 +3,13 @@ package io.walnut.node.service;
 import io.walnut.node.security.Scope;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -207,7 +207,7 @@ public final class LogCatalog {
             throws ServiceException {
         authorize(call, operation, series, from);
         return audited(call, operation, series.count() == 0 ? series.name() : series.name() + "/*", () -> {
-            leader.requireStateVersion(LogIndex.VERSION);
+            leader.requireStateVersion(StateVersion.SERIES);
             return submit.run();
         });
     }

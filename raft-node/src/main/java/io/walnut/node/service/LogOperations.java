@@ -5,9 +5,9 @@ import io.walnut.node.security.Scope;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogDetails;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.StateVersion;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -240,10 +240,11 @@ public final class LogOperations {
         leader.checkConfigured(settings);
         Map<Setting, Long> kept = new HashMap<>(settings);
         for (var setting : settings.entrySet()) {
-            if (setting.getKey().stateVersion() == LogIndex.VERSION) {
+            int needed = setting.getKey().stateVersion();
+            if (needed > StateVersion.SETTINGS) {
                 if (setting.getValue() != 0) {
-                    leader.requireStateVersion(LogIndex.VERSION);
-                } else if (replica.stateVersion() < LogIndex.VERSION) {
+                    leader.requireStateVersion(needed);
+                } else if (replica.stateVersion() < needed) {
                     kept.remove(setting.getKey());
                 }
             }

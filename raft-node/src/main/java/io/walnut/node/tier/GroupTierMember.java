@@ -8,6 +8,7 @@ import io.walnut.node.service.group.GroupLeader;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -24,7 +25,7 @@ record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig confi
 
     /** Returns empty unless this member leads a cluster that can have archived records. */
     Optional<Round> round() {
-        if (!group.isReadyLeader() || index().version() < LogIndex.FILES_VERSION) {
+        if (!group.isReadyLeader() || index().version() < StateVersion.ARCHIVE) {
             return Optional.empty();
         }
         String history = group.membership().history();

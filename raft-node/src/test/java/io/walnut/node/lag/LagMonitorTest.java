@@ -13,6 +13,7 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
@@ -47,7 +48,7 @@ class LagMonitorTest {
 
     @BeforeEach
     void upgrade() {
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
     }
 
     @Test

@@ -15,6 +15,7 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.record.BatchView;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -54,7 +55,7 @@ class KeyCompactionTest {
         long now = 1_000;
 
         Log() {
-            apply(new Command.Upgrade(LogIndex.VERSION));
+            apply(new Command.Upgrade(StateVersion.latest()));
             apply(new Command.Configure(
                     0, "log", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, KEEP_DELETES_MS)));
         }

@@ -7,6 +7,7 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -22,7 +23,7 @@ class ProducerExpiryTest {
 
     @BeforeEach
     void createLog() {
-        apply(new Command.Upgrade(LogIndex.SETTINGS_VERSION));
+        apply(new Command.Upgrade(StateVersion.SETTINGS));
         apply(new Command.Create(0, "a"));
     }
 
@@ -36,14 +37,14 @@ class ProducerExpiryTest {
         assertThat(expiry.needsUpgrade()).isTrue();
         assertThat(index.heapUsage().producers().count()).isEqualTo(1_000);
 
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
         expiry.round(index, () -> 4 * DAY, this::apply);
         assertThat(index.heapUsage().producers().count()).isZero();
     }
 
     @Test
     void aFailedCommandIsRepeatedInTheNextRound() {
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
         addProducers(1, 1, 0);
         assertThatThrownBy(() -> expiry.round(index, () -> 2 * DAY, _ -> {
                     throw new IllegalStateException("no majority");

@@ -22,6 +22,7 @@ import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -81,7 +82,7 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
                 false,
                 "",
                 0,
-                LogIndex.VERSION,
+                StateVersion.latest(),
                 null,
                 List.of());
         return new NodeService(
@@ -377,7 +378,7 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
 
     @Override
     public int stateVersion() {
-        return LogIndex.VERSION;
+        return StateVersion.latest();
     }
 
     @Override

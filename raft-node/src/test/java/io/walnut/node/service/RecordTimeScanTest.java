@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.service.ReadOperations.TimedOffset;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
@@ -39,7 +39,7 @@ class RecordTimeScanTest {
     void searchesAreExactAcrossAnUpgradeACompactionAndTrims() throws Exception {
         append(50, 20);
         append(70);
-        assertThat(member.replica.stateVersion()).isLessThan(LogIndex.VERSION);
+        assertThat(member.replica.stateVersion()).isLessThan(StateVersion.latest());
         member.service
                 .logs()
                 .alter(

@@ -16,6 +16,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -57,7 +58,7 @@ final class TierSimulation implements AutoCloseable {
 
     TierSimulation(TierConfig config) {
         this.config = config;
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
     }
 
     static TierConfig config(int packBytes, int blockBytes) {

@@ -205,7 +205,7 @@ public sealed interface Command {
     }
 
     /**
-     * Allows the commands of a later version of the state ({@link LogIndex#VERSION}). Replicas that do not know these commands
+     * Allows the commands of a later version of the state ({@link StateVersion}). Replicas that do not know these commands
      * would go on without them. The creator therefore makes sure that every replica supports the version.
      */
     record Upgrade(long version) implements Command {}

@@ -174,7 +174,7 @@ public record HeapLimit(long bytes) {
             if (item.transactional() && grow(Kind.TRANSACTIONS) != null) {
                 return Kind.TRANSACTIONS;
             }
-            if (index.version() < LogIndex.FILES_VERSION && grow(Kind.BATCHES) != null) {
+            if (index.version() < StateVersion.INDEX_FILES && grow(Kind.BATCHES) != null) {
                 return Kind.BATCHES; // they cannot leave the heap yet
             }
             return item.writerEpoch() == Command.NO_EPOCH ? null : addExtras(log);

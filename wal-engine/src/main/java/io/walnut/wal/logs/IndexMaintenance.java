@@ -119,7 +119,7 @@ public final class IndexMaintenance implements Closeable {
 
     /** Returns whether so many batches are in the heap that the state should be switched to the version that has files. */
     public static boolean needsUpgrade(LogIndex index, long heapBatches) {
-        return index.version() < LogIndex.FILES_VERSION && index.batchesInHeap() / UPGRADE_FACTOR >= heapBatches;
+        return index.version() < StateVersion.INDEX_FILES && index.batchesInHeap() / UPGRADE_FACTOR >= heapBatches;
     }
 
     /** Sets which files must not be deleted although the index no longer uses them, because a saved image names them. */
@@ -158,7 +158,7 @@ public final class IndexMaintenance implements Closeable {
     private boolean flush() throws IOException {
         IndexFiles before = index.files();
         long endLsn = index.nextLsn();
-        if (index.version() < LogIndex.FILES_VERSION
+        if (index.version() < StateVersion.INDEX_FILES
                 || index.batchesInHeap() < heapBatches
                 || endLsn <= before.endLsn) {
             return false;

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  * The index of all named logs: their state, and the locations of their batches in the WAL. One thread applies commands, which
  * does no I/O; any thread may read at the same time.
  *
- * <p>By itself, the index keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link #FILES_VERSION} on, all
+ * <p>By itself, the index keeps everything in the heap. With an {@link IndexMaintenance}, and from {@link StateVersion#INDEX_FILES} on, all
  * but the newest batches are in files. The methods that look at batches may then read files, and throw {@link
  * java.io.UncheckedIOException} if that fails.
  */
@@ -86,15 +86,6 @@ public final class LogIndex {
     private volatile int version = 1;
     private volatile long catalogVersion;
     private boolean lacksLayers; // from the loading of an image with layers until the maintenance is attached
-
-    /** The latest version of the state that this program supports. {@link Command#stateVersion} says what needs it. */
-    public static final int VERSION = 3;
-
-    /** The version of the state that settings of logs, leases, named producers and atomic appends need. */
-    public static final int SETTINGS_VERSION = 2;
-
-    /** The version of the state from which batches may be in files, and {@link Retain} takes the place of {@link Expire}. */
-    public static final int FILES_VERSION = 3;
 
     /** If the time of the logs is ahead by less than this, it is not rewound, but stands still until the clock has caught up. */
     private static final long AHEAD_MS = 60_000;
@@ -137,7 +128,7 @@ public final class LogIndex {
             }
         }
         byId.changed.clear();
-        if (version >= FILES_VERSION && batchesInHeap.get() >= heapLimit) {
+        if (version >= StateVersion.INDEX_FILES && batchesInHeap.get() >= heapLimit) {
             wakeMaintenance.run();
         }
         return result;
@@ -243,8 +234,9 @@ public final class LogIndex {
     }
 
     private Result upgrade(long to) {
-        if (to < 1 || to > VERSION) {
-            return rejected(Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + VERSION);
+        if (to < 1 || to > StateVersion.latest()) {
+            return rejected(
+                    Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + StateVersion.latest());
         }
         if (version == 1 && to > 1) {
             byId.changeAll(LogState::upgrade);
@@ -332,7 +324,7 @@ public final class LogIndex {
                 expire(
                         log,
                         nowMs,
-                        version < FILES_VERSION
+                        version < StateVersion.INDEX_FILES
                                 ? log.batches(files).offsetWithinLimits(nowMs, rewinds, retentionSkipsGaps())
                                 : 0);
             }
@@ -817,7 +809,7 @@ public final class LogIndex {
         for (int from = 0; from < due.size(); from += logsPerCommand) {
             List<Retain.Due> part = due.subList(from, (int) Math.min(due.size(), (long) from + logsPerCommand));
             commands.add(
-                    version >= FILES_VERSION
+                    version >= StateVersion.INDEX_FILES
                             ? new Retain(nowMs, part)
                             : new Expire(
                                     nowMs, part.stream().map(Retain.Due::logId).toList()));
@@ -856,7 +848,7 @@ public final class LogIndex {
      * member must trim exactly as the earlier releases do.
      */
     boolean retentionSkipsGaps() {
-        return version >= FILES_VERSION;
+        return version >= StateVersion.INDEX_FILES;
     }
 
     private boolean isDue(LogState log, Retain.Due due) {
@@ -954,7 +946,8 @@ public final class LogIndex {
         IndexFiles pinned = pinFiles();
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
-        ImageLayers.Plan plan = version >= FILES_VERSION ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
+        ImageLayers.Plan plan =
+                version >= StateVersion.INDEX_FILES ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
         var capture = new ImageCapture(
                 byId, header, pinned, plan, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
         byId.captures.add(capture);

@@ -6,6 +6,7 @@ import io.walnut.wal.logs.IdleProducers;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -98,7 +99,7 @@ final class StoreRetention {
                 }
             }
             if (IndexMaintenance.needsUpgrade(index, options.heapBatches())) {
-                Result _ = store.submit(_ -> new Command.Upgrade(LogIndex.FILES_VERSION));
+                Result _ = store.submit(_ -> new Command.Upgrade(StateVersion.INDEX_FILES));
             }
             try {
                 indexFiles.round(nowMs);

@@ -56,7 +56,7 @@ class DueLogsTest {
         int found = 0;
         for (int lsn = 0; lsn < 3_000; lsn++) {
             Command command =
-                    lsn == 0 ? new Command.Upgrade(LogIndex.VERSION) : LogIndexModelTest.command(random, model);
+                    lsn == 0 ? new Command.Upgrade(StateVersion.latest()) : LogIndexModelTest.command(random, model);
             Result _ = model.apply(lsn, command);
             Result _ = index.apply(lsn, command.encode());
             for (int i = 0; i < 2; i++) {

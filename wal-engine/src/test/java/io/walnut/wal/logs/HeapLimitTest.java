@@ -27,7 +27,7 @@ class HeapLimitTest {
     /** Each kind takes more than a twentieth of the state. */
     @BeforeEach
     void fill() {
-        apply(new Command.Upgrade(LogIndex.SETTINGS_VERSION));
+        apply(new Command.Upgrade(StateVersion.SETTINGS));
         apply(new Command.Configure(1, "a", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
         apply(new Command.Create(1, "plain"));
         for (int i = 0; i < ProducerState.WINDOW; i++) {
@@ -68,7 +68,7 @@ class HeapLimitTest {
         HeapLimit limit = new HeapLimit(used() * 5 / 6);
         growth().forEach((command, kind) ->
                 assertThat(limit.refuses(index, command)).as("%s", command).contains(kind));
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
         assertThat(limit.refuses(index, append(BUSY, 320))).isEmpty();
         assertThat(limit.refuses(index, append(0, 0))).isEmpty();
     }
@@ -84,7 +84,7 @@ class HeapLimitTest {
                 new Command.ForgetProducers(1, 1, List.of(LOG)),
                 new Command.OpenProducer(LOG, UNKNOWN, 0, true),
                 new Command.ResolveProducer(LOG, RARE, 1, 0),
-                new Command.Upgrade(LogIndex.VERSION),
+                new Command.Upgrade(StateVersion.latest()),
                 move("one", 5),
                 move("one", Command.NO_CURSOR),
                 compact(1, 4))) {

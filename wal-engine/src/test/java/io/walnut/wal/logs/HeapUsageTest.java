@@ -25,7 +25,7 @@ class HeapUsageTest {
 
     @BeforeEach
     void upgrade() {
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
     }
 
     @Test

@@ -25,7 +25,7 @@ class IdleProducersTest {
 
     @BeforeEach
     void createLog() {
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
         apply(new Command.Create(nowMs, "a"));
     }
 
@@ -154,7 +154,7 @@ class IdleProducersTest {
     @Test
     void theCommandNeedsVersionThree() {
         index = new LogIndex();
-        apply(new Command.Upgrade(LogIndex.SETTINGS_VERSION));
+        apply(new Command.Upgrade(StateVersion.SETTINGS));
         assertThat(apply(idle.command(nowMs, List.of()))).isInstanceOf(Result.Rejected.class);
     }
 

@@ -43,7 +43,7 @@ class ImageLayersTest {
     private void start(int logs, int imageLogs) throws IOException {
         heapBatches = 32L * imageLogs;
         maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
-        apply(new Command.Upgrade(LogIndex.FILES_VERSION));
+        apply(new Command.Upgrade(StateVersion.INDEX_FILES));
         while (created < logs) {
             apply(new Command.Create(0, "log-" + ++created));
         }

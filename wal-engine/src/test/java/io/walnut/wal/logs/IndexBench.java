@@ -53,7 +53,7 @@ public final class IndexBench {
 
     private void run(long total) throws Exception {
         long empty = liveHeap();
-        apply(new Command.Upgrade(LogIndex.FILES_VERSION));
+        apply(new Command.Upgrade(StateVersion.INDEX_FILES));
         for (int log = 1; log <= logs; log++) {
             apply(new Command.Create(0, "log-" + log));
         }

@@ -54,7 +54,7 @@ class IndexMaintenanceTest {
 
     private void start(int count, long heapBatches) throws IOException {
         maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
-        apply(new Command.Upgrade(LogIndex.FILES_VERSION));
+        apply(new Command.Upgrade(StateVersion.INDEX_FILES));
         for (logs = 0; logs < count; logs++) {
             apply(new Command.Configure(0, name(logs + 1), 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
         }

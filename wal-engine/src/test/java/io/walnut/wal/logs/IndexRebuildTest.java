@@ -135,7 +135,7 @@ class IndexRebuildTest {
     }
 
     private void fill(int count, int appends, int batches) {
-        submit(new Command.Upgrade(LogIndex.FILES_VERSION));
+        submit(new Command.Upgrade(StateVersion.INDEX_FILES));
         for (logs = 0; logs < count; logs++) {
             submit(new Command.Configure(0, "log-" + (logs + 1), 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
         }

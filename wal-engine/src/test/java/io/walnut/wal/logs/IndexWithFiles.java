@@ -18,7 +18,7 @@ final class IndexWithFiles {
     IndexWithFiles(long heapBatches) throws IOException {
         this.heapBatches = heapBatches;
         maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
-        apply(new Command.Upgrade(LogIndex.VERSION));
+        apply(new Command.Upgrade(StateVersion.latest()));
     }
 
     Result apply(Command command) {

@@ -54,7 +54,7 @@ class LogIndexModelTest {
         List<Applied> history = new ArrayList<>();
         long lsn = random.nextInt(10);
         // In turn: the version before index files, the current one in the heap alone, and with files.
-        int version = seed % 3 == 0 ? LogIndex.SETTINGS_VERSION : LogIndex.VERSION;
+        int version = seed % 3 == 0 ? StateVersion.SETTINGS : StateVersion.latest();
         long heapBatches = seed % 3 == 2 ? 1 + random.nextInt(30) : Long.MAX_VALUE;
         Storage storage = new FaultyStorage();
         var maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});

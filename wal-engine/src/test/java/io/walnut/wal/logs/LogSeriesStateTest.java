@@ -11,7 +11,7 @@ class LogSeriesStateTest {
     @CsvSource({"0, 3, true", "1, 3, false", "0, 2, false", "0, 4, false", "0, 0, false"})
     void aSeriesIsCurrentIfTheStateWouldDeleteIt(int idDistance, int count, boolean current) {
         var index = new LogIndex();
-        Result _ = index.apply(0, new Command.Upgrade(LogIndex.VERSION).encode());
+        Result _ = index.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
         Result _ = index.apply(1, new Command.CreateSeries(1, "t", 3, Map.of(), "").encode());
         var series = new LogSeries("t", index.describe("t/0").orElseThrow().id() + idDistance, count);
 

@@ -45,7 +45,7 @@ class ReplicasTest {
         int upgradeLsn = random.nextInt(60);
         for (int lsn = 0; lsn < 300; lsn++) {
             Command command = lsn == upgradeLsn
-                    ? new Command.Upgrade(LogIndex.VERSION)
+                    ? new Command.Upgrade(StateVersion.latest())
                     : LogIndexModelTest.command(random, model);
             if (command.stateVersion() <= steady.version()) {
                 Result _ = model.apply(lsn, command);
@@ -92,7 +92,7 @@ class ReplicasTest {
         }
         LogIndex early = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(steady)));
         for (LogIndex index : List.of(steady, early)) {
-            Result _ = index.apply(20_000, new Command.Upgrade(LogIndex.VERSION).encode());
+            Result _ = index.apply(20_000, new Command.Upgrade(StateVersion.latest()).encode());
         }
         LogIndex late = LogIndex.load(new ByteArrayInputStream(LogIndexModelTest.save(steady)));
         for (LogIndex index : List.of(steady, early, late)) {
@@ -107,7 +107,7 @@ class ReplicasTest {
     @Test
     void anImageHoldsTheLastEightEpochsOfAProducer() throws Exception {
         LogIndex index = new LogIndex();
-        Result _ = index.apply(0, new Command.Upgrade(LogIndex.VERSION).encode());
+        Result _ = index.apply(0, new Command.Upgrade(StateVersion.latest()).encode());
         Result _ = index.apply(1, new Command.Create(1, "log").encode());
         for (int epoch = 2; epoch <= 22; epoch += 2) {
             var item = new AppendItem(

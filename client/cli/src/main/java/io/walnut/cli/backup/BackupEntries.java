@@ -9,8 +9,8 @@ import io.walnut.wal.WalGapException;
 import io.walnut.wal.WalOptions;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -58,7 +58,7 @@ final class BackupEntries implements AutoCloseable {
         // The state would pass over what it does not know.
         if (command.isPresent()
                 && decode(command.get()) instanceof Command.Upgrade(long version)
-                && version > LogIndex.VERSION) {
+                && version > StateVersion.latest()) {
             throw new UnsupportedVersionException(
                     "entry " + lsn + " needs version " + version + " of the state; use a newer Walnut");
         }

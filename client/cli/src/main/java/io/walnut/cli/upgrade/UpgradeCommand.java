@@ -9,7 +9,7 @@ import io.walnut.node.explain.Answer;
 import io.walnut.node.explain.ClusterView;
 import io.walnut.node.explain.Plans;
 import io.walnut.text.Secrets;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,7 +56,7 @@ public final class UpgradeCommand implements Runnable {
 
         @Override
         protected Answer answer(ClusterView first, Callable<ClusterView> later) throws Exception {
-            Answer cluster = Plans.upgrade(first, later.call(), LogIndex.VERSION);
+            Answer cluster = Plans.upgrade(first, later.call(), StateVersion.latest());
             List<String> problems = new ArrayList<>();
             for (Path file : files) {
                 try {

@@ -12,8 +12,8 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Objects;
@@ -89,7 +89,7 @@ final class StandbyLog implements AutoCloseable {
         try {
             if (command.isPresent()
                     && Command.decode(command.get()) instanceof Command.Upgrade(long version)
-                    && version > LogIndex.VERSION) {
+                    && version > StateVersion.latest()) {
                 throw new UnsupportedVersionException(
                         "entry " + entry.lsn() + " needs version " + version + " of the state; use a newer Walnut");
             }

@@ -5,7 +5,7 @@ import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.HealthReport;
 import io.walnut.node.raft.transport.MemberReading;
 import io.walnut.node.security.AccessControl;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -89,7 +89,7 @@ public final class MemberHealth {
 
     /** Returns what this member adds to its answers to heartbeats. */
     public FollowerFields followerFields() {
-        return new FollowerFields(storageFull().isPresent(), LogIndex.VERSION, heapLimitBytes, report());
+        return new FollowerFields(storageFull().isPresent(), StateVersion.latest(), heapLimitBytes, report());
     }
 
     HealthReport report() {

@@ -5,6 +5,7 @@ import io.walnut.wal.logs.ImageCapture;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.StateVersion;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -61,7 +62,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     /** Returns whether the state is in the version with index files, but was in an earlier one when it was last saved or loaded. */
     public boolean wasUpgradedSinceSnapshot() {
-        return snapshotVersion < LogIndex.FILES_VERSION && index().version() >= LogIndex.FILES_VERSION;
+        return snapshotVersion < StateVersion.INDEX_FILES && index().version() >= StateVersion.INDEX_FILES;
     }
 
     /** Returns what keeps the files of the current index, if it can have any. */
@@ -81,7 +82,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
             CompletableFuture<LogIndex> loaded = index;
             if (maintenance == null && !closed && directory != null && loaded.state() == Future.State.SUCCESS) {
                 LogIndex logs = loaded.resultNow();
-                if (logs.version() >= LogIndex.FILES_VERSION) {
+                if (logs.version() >= StateVersion.INDEX_FILES) {
                     attach(logs, null);
                 }
             }

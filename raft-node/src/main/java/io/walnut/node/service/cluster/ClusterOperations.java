@@ -11,7 +11,7 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.NodeStatus;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -178,7 +178,7 @@ public final class ClusterOperations {
                 group.health().slowDisk().isPresent(),
                 status.whyNotReady(group.isReadyLeader()).orElse(""),
                 group.storage().damagedPlaces(),
-                LogIndex.VERSION,
+                StateVersion.latest(),
                 diskSpace(),
                 members);
     }

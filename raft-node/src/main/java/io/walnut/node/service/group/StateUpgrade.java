@@ -5,7 +5,7 @@ import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -91,8 +91,8 @@ final class StateUpgrade {
         for (String id : others) {
             // A node that is down may be going back to the previous release, which supports only the settings.
             int reported = versions.getOrDefault(id, 0);
-            version = Math.min(
-                    version, answering.containsKey(id) ? reported : Math.min(reported, LogIndex.SETTINGS_VERSION));
+            version =
+                    Math.min(version, answering.containsKey(id) ? reported : Math.min(reported, StateVersion.SETTINGS));
         }
         if (group.logs().version() < neededVersion && System.nanoTime() - nextWarningNanos >= 0) {
             warnOfStandbys(neededVersion, answering);

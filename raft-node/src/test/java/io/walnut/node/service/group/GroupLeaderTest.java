@@ -18,9 +18,9 @@ import io.walnut.node.service.ServiceException.Code;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
-import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -159,7 +159,7 @@ class GroupLeaderTest {
 
     @Test
     void consumersContinueWhileTheDisksAreFullButLeaveSpaceForTrims() throws Exception {
-        leader.submit(new Command.Upgrade(LogIndex.SETTINGS_VERSION)).join();
+        leader.submit(new Command.Upgrade(StateVersion.SETTINGS)).join();
         long id = threeRecords().id();
         Command lease = new Command.Lease(1, id, "leased", "worker", 60_000, Command.NO_EPOCH);
         EncodedBatch batch = Batches.of("d");

@@ -14,7 +14,7 @@ import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.members.Member;
-import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -61,7 +61,7 @@ class StandbyLimitsTest {
             }
             await("the standby is silent", () -> voter.followers().isEmpty());
 
-            assertThat(loggedBy(() -> leader.proposeStateVersion(LogIndex.VERSION)))
+            assertThat(loggedBy(() -> leader.proposeStateVersion(StateVersion.latest())))
                     .anyMatch(line -> line.contains("waits for standby n1"));
         }
     }

@@ -1,0 +1,62 @@
+package io.walnut.wal.logs;
+
+import java.util.List;
+
+/**
+ * The version of the replicated state that each feature needs. Once a version is released, every command must have the same result in it
+ * for ever, so a change of a result needs a constant with the next version.
+ */
+public final class StateVersion {
+    /** Settings of logs, leases, named producers and atomic appends. */
+    public static final int SETTINGS = 2;
+
+    /** Batches may be in index files, and {@link Command.Retain} takes the place of {@link Command.Expire}. */
+    public static final int INDEX_FILES = 3;
+
+    /** Series of logs, which are Kafka's topics. */
+    public static final int SERIES = 3;
+
+    /** Transactions that span several commands. */
+    public static final int TRANSACTIONS = 3;
+
+    /** Idempotency keys, and conditions on keys. */
+    public static final int KEY_CHECKS = 3;
+
+    /** The index has the highest record time of each batch. */
+    public static final int RECORD_TIMES = 3;
+
+    /** Batches may be stored in Kafka's encoding. */
+    public static final int KAFKA_BATCHES = 3;
+
+    /** A log can be given the offsets of another one. */
+    public static final int IMPORTS = 3;
+
+    /** Records may be in an object store. */
+    public static final int ARCHIVE = 3;
+
+    /** Logs forget idle producers. */
+    public static final int PRODUCER_EXPIRY = 3;
+
+    /** A leader of an earlier release would make a standby a plain learner. */
+    public static final int STANDBYS = 3;
+
+    /** The first release that supports each version, from version 1 on. */
+    private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
+
+    private StateVersion() {}
+
+    /**
+     * Returns the latest version that this program supports. A feature must use its own constant instead, because this value rises. This
+     * is a method so that the architecture tests can see its callers.
+     */
+    public static int latest() {
+        return RELEASES.size();
+    }
+
+    /** Names the releases that support a version, such as "release 0.3.0 or later". */
+    public static String releases(long version) {
+        return version <= latest()
+                ? "release " + RELEASES.get((int) Math.max(1, version) - 1) + " or later"
+                : "a release later than " + RELEASES.getLast();
+    }
+}
