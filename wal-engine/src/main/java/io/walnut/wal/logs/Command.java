@@ -205,10 +205,23 @@ public sealed interface Command {
     }
 
     /**
-     * Allows the commands of a later version of the state ({@link StateVersion}). Replicas that do not know these commands
-     * would go on without them. The creator therefore makes sure that every replica supports the version.
+     * Switches to a later {@linkplain StateVersion version of the state}. A replica that does not support the version cannot continue,
+     * so the creator first makes sure that every replica does.
      */
-    record Upgrade(long version) implements Command {}
+    record Upgrade(long version) implements Command {
+        private static final int BYTES = 2 + Long.BYTES;
+
+        /** Returns the version to which an encoded command switches, or 0 for any other command. Takes constant time. */
+        public static long versionIn(ByteBuffer command) {
+            try {
+                return command.remaining() == BYTES && Command.decode(command) instanceof Upgrade(long version)
+                        ? version
+                        : 0;
+            } catch (MalformedException e) {
+                return 0; // applying the command reports this
+            }
+        }
+    }
 
     /**
      * Moves a cursor as a part of a {@link Transaction}.

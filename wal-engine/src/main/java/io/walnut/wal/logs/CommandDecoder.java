@@ -49,7 +49,8 @@ final class CommandDecoder {
         int version = bytes.u8();
         int kind = bytes.u8();
         if (version != Command.VERSION) {
-            throw new MalformedException("command: version " + version + ", this program supports " + Command.VERSION);
+            throw new NewerCommandException(
+                    "command: version " + version + ", this program supports " + Command.VERSION);
         }
         long first = bytes.i64(); // a timestamp or the id of a log
         return switch (kind) {
@@ -175,7 +176,7 @@ final class CommandDecoder {
                         new PackId(bytes.i64(), bytes.i64()));
             case 34 -> new Command.AdoptPacks(bytes.string());
             case 40 -> new Command.SkipOffsets(first, bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
-            default -> throw new MalformedException("command: kind " + kind + " is unknown");
+            default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
 

@@ -114,7 +114,9 @@ public final class LogIndex {
     }
 
     /**
-     * Applies the command at {@code lsn}. This is deterministic and never fails: if a command is wrong, its result says so.
+     * Applies the command at {@code lsn}. This is deterministic: if a command is wrong, its result says so.
+     *
+     * @throws UnsupportedCommandException if the command needs a later release
      */
     public Result apply(long lsn, ByteBuffer command) {
         begunLsn = lsn;
@@ -212,6 +214,8 @@ public final class LogIndex {
                 }
             };
             return rewinds.visible(result);
+        } catch (NewerCommandException e) {
+            throw new UnsupportedCommandException(lsn, String.valueOf(e.getMessage()));
         } catch (MalformedException e) {
             return rejected(Reason.MALFORMED, String.valueOf(e.getMessage()));
         } finally {
@@ -233,10 +237,11 @@ public final class LogIndex {
         return refused == null ? done(log) : new Result.Rejected(refused.rejection());
     }
 
-    private Result upgrade(long to) {
+    private Result upgrade(long to) throws MalformedException {
         if (to < 1 || to > StateVersion.latest()) {
-            return rejected(
-                    Reason.MALFORMED, "upgrade to version " + to + ", this program supports " + StateVersion.latest());
+            String problem =
+                    "upgrade to version " + to + " of the state, this program supports " + StateVersion.latest();
+            throw to < 1 ? new MalformedException(problem) : new NewerCommandException(problem);
         }
         if (version == 1 && to > 1) {
             byId.changeAll(LogState::upgrade);

@@ -76,7 +76,7 @@ public record LogPolicy(
                     return setting;
                 }
             }
-            throw new MalformedException("command: setting " + number + " is unknown");
+            throw new NewerCommandException("command: setting " + number + " is unknown");
         }
     }
 

@@ -40,6 +40,9 @@ public final class StateVersion {
     /** A leader of an earlier release would make a standby a plain learner. */
     public static final int STANDBYS = 3;
 
+    /** A program that is older than the state can neither open a member's directory nor connect to a member. */
+    public static final int OLDER_RELEASES_REFUSED = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

@@ -1,11 +1,13 @@
 package io.walnut.wal.store;
 
 import io.walnut.wal.Cursor;
+import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.io.Storage;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.UnsupportedCommandException;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -94,6 +96,8 @@ final class StoreOpening {
                     while (indexFiles.tryStep()) {}
                 }
             }
+        } catch (UnsupportedCommandException e) {
+            throw new UnsupportedVersionException(where + ": " + e.getMessage());
         }
         LOG.info(
                 "replayed fromLsn={} toLsn={} logs={} ms={}",

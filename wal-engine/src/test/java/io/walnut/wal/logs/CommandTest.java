@@ -264,7 +264,13 @@ class CommandTest {
             } else {
                 bytes[random.nextInt(bytes.length)] ^= (byte) (1 << random.nextInt(8));
             }
-            Result result = index.apply(i, ByteBuffer.wrap(bytes));
+            Result result;
+            try {
+                result = index.apply(i, ByteBuffer.wrap(bytes));
+            } catch (UnsupportedCommandException e) {
+                assertThat(index.nextLsn()).isLessThanOrEqualTo(i);
+                continue;
+            }
             assertThat(result)
                     .as("repeat with -Dwalnut.seed=" + seed + ", step " + i)
                     .isNotNull();
@@ -272,6 +278,21 @@ class CommandTest {
                 assertThat(rejection.reason()).isNotEqualTo(Reason.LOG_SEALED);
             }
         }
+    }
+
+    @Test
+    void aCommandOfALaterReleaseIsNotSkipped() {
+        LogIndex index = new LogIndex();
+        for (ByteBuffer command : List.of(
+                new Command.Upgrade(StateVersion.latest() + 1L).encode(),
+                APPEND.encode().put(0, (byte) 2),
+                APPEND.encode().put(1, (byte) 255))) {
+            assertThatThrownBy(() -> index.apply(7, command))
+                    .isInstanceOf(UnsupportedCommandException.class)
+                    .hasMessageContainingAll("entry 7", "needs a release later than");
+        }
+        assertThat(index.nextLsn()).isZero();
+        assertThat(index.version()).isEqualTo(1);
     }
 
     @Test

@@ -37,9 +37,13 @@ class LogsFuzzTest {
     void command(byte[] input) throws Exception {
         LogIndex index = new LogIndex();
         index.apply(1, new Command.Create(5, "a/b").encode());
-        index.apply(2, ByteBuffer.wrap(input)); // never throws
         LogIndex newest = withOpenTransaction();
-        newest.apply(100, ByteBuffer.wrap(input));
+        try {
+            index.apply(2, ByteBuffer.wrap(input));
+            newest.apply(100, ByteBuffer.wrap(input));
+        } catch (UnsupportedCommandException e) {
+            // the only exception that applying may throw
+        }
         byte[] saved = image(newest);
         same(ByteBuffer.wrap(saved), ByteBuffer.wrap(image(LogIndex.load(new ByteArrayInputStream(saved)))));
         try {

@@ -2,6 +2,7 @@ package io.walnut.node.raft.state;
 
 import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.raft.state.StateStorage.SnapshotPoint;
+import io.walnut.wal.logs.UnsupportedCommandException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -149,7 +150,13 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
     @Override
     public ByteBuffer apply(long term, long index, ByteBuffer command) {
         int size = command.remaining();
-        ByteBuffer result = state.apply(index, command);
+        ByteBuffer result;
+        try {
+            result = state.apply(index, command);
+        } catch (UnsupportedCommandException e) {
+            onLogFailed.accept(e); // otherwise the node would end with no more than "Ratis has closed the group"
+            throw e;
+        }
         bytesSinceSnapshot.addAndGet(size);
         updateLastAppliedTermIndex(term, index);
         applied.advance(index);
