@@ -28,6 +28,7 @@ import io.walnut.node.raft.transport.OtherClusters;
 import io.walnut.node.raft.transport.PeerRequests;
 import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.transport.wire.PeerVersions;
 import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.RaftMeta;
@@ -184,6 +185,7 @@ final class GroupStart {
                         ? new InetSocketAddress(port)
                         : new InetSocketAddress(options.bindHost(), port),
                 options.access(),
+                new PeerVersions(storage::stateVersion),
                 interceptors,
                 members.roster(),
                 options.snapshots().sendRate());

@@ -68,6 +68,7 @@ public final class GroupStorage implements StateStorage {
     private final StorageMaintenance maintenance;
 
     private volatile @Nullable Wal wal;
+    private volatile @Nullable WalRaftLog log;
     private volatile @Nullable WalSize walSize;
     private volatile RaftServer.@Nullable Division stockLog;
 
@@ -130,6 +131,7 @@ public final class GroupStorage implements StateStorage {
                     server,
                     groupId,
                     seam -> WalRaftLog.create(seam, storage, server.getProperties(), opened, snapshots, damage));
+            log = (WalRaftLog) division.getRaftLog();
             onLogInstalled.accept(division);
             opened.bypassPageCacheWhile(() -> !division.getInfo().isLeader());
         } catch (IOException | RuntimeException e) {
@@ -146,6 +148,12 @@ public final class GroupStorage implements StateStorage {
     void startMaintenance(RaftServer.Division division, Supplier<String> history, LongSupplier freeBytes) {
         maintenance.start(new MemberStore(
                 division, state, snapshots, terms, directory, walOptions.segmentBytes(), history, pressure(freeBytes)));
+    }
+
+    /** Returns the version of the state that these files need, including a switch that is not applied yet. Does not block. */
+    int stateVersion() {
+        WalRaftLog open = log;
+        return Math.max(state.version(), open == null ? 0 : open.stateVersion());
     }
 
     StorageMaintenance maintenance() {

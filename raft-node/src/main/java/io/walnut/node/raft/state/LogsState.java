@@ -60,9 +60,16 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         return IndexMaintenance.needsUpgrade(index(), heapBatches);
     }
 
-    /** Returns whether the state is in the version with index files, but was in an earlier one when it was last saved or loaded. */
+    /** Returns whether the state has switched to a version that only a new snapshot protects from older releases. */
     public boolean wasUpgradedSinceSnapshot() {
-        return snapshotVersion < StateVersion.INDEX_FILES && index().version() >= StateVersion.INDEX_FILES;
+        int version = index().version();
+        return snapshotVersion < version && version == StateVersion.INDEX_FILES;
+    }
+
+    @Override
+    public int version() {
+        CompletableFuture<LogIndex> current = index;
+        return current.state() == Future.State.SUCCESS ? current.resultNow().version() : snapshotVersion;
     }
 
     /** Returns what keeps the files of the current index, if it can have any. */

@@ -25,6 +25,11 @@ public interface ReplicatedState {
     /** Returns the lowest LSN whose record may still be read, or {@code Long.MAX_VALUE} if there is none. */
     long neededLsn();
 
+    /** Returns the version that a program must support to apply further commands. Any thread may call this, and it does not block. */
+    default int version() {
+        return 1;
+    }
+
     /** Writes the state. */
     void save(OutputStream out) throws IOException;
 

@@ -11,6 +11,8 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.WalStorageFullException;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -61,6 +63,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
     private static final Logger LOG = LoggerFactory.getLogger(WalRaftLog.class);
+
+    /** The entry of a {@link Command.Upgrade} has fewer than 80 bytes. */
+    private static final int MAX_UPGRADE_ENTRY_BYTES = 128;
 
     private final RaftLogSeam.Division division;
     private final RaftStorage storage;
@@ -223,6 +228,7 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
                             .setIndex(entry.index())
                             .build());
                 }
+                storeVersionOfUpgrade(entry);
                 visible.append(entry, batch, staged);
             }
             return flushed.whenDurable(entries.getLast().index());
@@ -237,6 +243,28 @@ public final class WalRaftLog extends RaftLogBase implements Applier.Cache {
         } finally {
             flushed.catchUp();
         }
+    }
+
+    /** Releases up to 0.3.0 would skip a switch of the state, so they must be locked out before its entry reaches the disk. */
+    private void storeVersionOfUpgrade(Entry entry) throws WalStorageFullException {
+        long version = entry.size() > MAX_UPGRADE_ENTRY_BYTES
+                ? 0
+                : EntryBytes.command(entry.bytes())
+                        .map(Command.Upgrade::versionIn)
+                        .orElse(0L);
+        if (version >= StateVersion.OLDER_RELEASES_REFUSED && version <= StateVersion.latest()) {
+            try {
+                votes.requireStateVersion((int) version);
+            } catch (IOException e) {
+                // The WAL is untouched whatever the cause, so a follower can refuse the entry as on a full disk.
+                throw new WalStorageFullException("cannot store the version of the state: " + e, e);
+            }
+        }
+    }
+
+    /** Returns the highest version, from 4 on, to which an entry of this log has switched the state, committed or not; otherwise 0. */
+    public int stateVersion() {
+        return votes.stateVersion();
     }
 
     // ---- committing

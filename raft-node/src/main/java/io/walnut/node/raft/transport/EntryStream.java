@@ -120,6 +120,7 @@ final class EntryStream {
     private boolean maySend() {
         return !paused
                 && !reading
+                && appender.heartbeats.supportsState()
                 && (probing
                         ? requests == 0 && !appender.heartbeats.isFailing()
                         : requests < MAX_REQUESTS && bytes < MAX_BYTES);

@@ -138,6 +138,10 @@ public record FollowerFields(
                 health);
     }
 
+    static int stateVersionOf(AppendEntriesReplyProto reply) {
+        return field(reply, STATE_VERSION);
+    }
+
     private static int field(AppendEntriesReplyProto reply, int number) {
         List<Long> values = reply.getUnknownFields().getField(number).getVarintList();
         return values.isEmpty() ? 0 : values.getFirst().intValue();

@@ -2,6 +2,7 @@ package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.transport.wire.Lane;
+import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -29,6 +30,9 @@ final class Heartbeats {
     private volatile long confirmed;
     private volatile boolean failing;
     private volatile @Nullable LastReply last;
+
+    /** The version of the state that the follower supports; 0 while it does not answer. */
+    private volatile int supportedVersion;
 
     private record LastReply(
             AppendEntriesReplyProto reply, long askedMs, long answeredMs, long askedNanos, long answeredNanos) {}
@@ -77,6 +81,29 @@ final class Heartbeats {
         return latest == null ? null : FollowerFields.clockOf(latest.reply, latest.askedNanos, latest.answeredNanos);
     }
 
+    /**
+     * Whether the follower can apply this leader's entries. Only version 3 of the state needs this check: every release with the peer
+     * protocol supports version 2, and the greeting checks the later ones. Thread-safe.
+     */
+    boolean supportsState() {
+        return supportedVersion >= StateVersion.INDEX_FILES
+                || appender.transport.stateVersion() != StateVersion.INDEX_FILES;
+    }
+
+    private void recordVersion(int version) {
+        if (version != supportedVersion) {
+            supportedVersion = version;
+            appender.entries.wake();
+            if (!supportsState()) {
+                LOG.warn(
+                        "node={}: follower {} gets no entries, because it does not support the state; upgrade it to {}",
+                        appender.getServer().getId(),
+                        appender.getFollowerId(),
+                        StateVersion.releases(StateVersion.INDEX_FILES));
+            }
+        }
+    }
+
     private void sendIfWanted() {
         if (wanted.get() && sent - answered < MAX_UNANSWERED && appender.isRunning()) {
             send();
@@ -107,6 +134,7 @@ final class Heartbeats {
                     if (reply != null) {
                         answered = Math.max(answered, count);
                         last = new LastReply(reply, askedMs, System.currentTimeMillis(), askedNanos, System.nanoTime());
+                        recordVersion(FollowerFields.stateVersionOf(reply));
                         handle(reply, number, matched);
                         sendIfWanted();
                     }
@@ -116,6 +144,7 @@ final class Heartbeats {
     private void recordContact(@Nullable Throwable failure) {
         if (failure != null && !failing) {
             failing = true;
+            supportedVersion = 0;
             LOG.warn(
                     "node={}: cannot reach follower {}; retrying: {}",
                     appender.getServer().getId(),

@@ -101,6 +101,7 @@ final class PeerTransport implements RaftServerRpc {
         port = new PeerPort(
                 server.getId().toString(),
                 gate,
+                setup.versions(),
                 setup.address(),
                 control,
                 storing,
@@ -123,6 +124,11 @@ final class PeerTransport implements RaftServerRpc {
                         timeoutFor(request).plusMillis(Entry.size(entries) / BYTES_PER_MILLI));
     }
 
+    /** Returns the version of the state that a follower must support. */
+    int stateVersion() {
+        return setup.versions().stateVersion().getAsInt();
+    }
+
     private Duration timeoutFor(MessageLite request) {
         if (request instanceof RaftClientRequestProto) {
             return PeerRequests.TIMEOUT;
@@ -141,6 +147,7 @@ final class PeerTransport implements RaftServerRpc {
                     case CONTROL -> control;
                 },
                 gate,
+                setup.versions(),
                 blocking,
                 route.lane,
                 server.getId().toString(),

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.transport;
 
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.raft.transport.wire.PeerVersions;
 import io.walnut.node.security.AccessControl;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -29,6 +30,7 @@ public final class WalnutRpc implements RpcType {
     public record Setup(
             InetSocketAddress address,
             AccessControl access,
+            PeerVersions versions,
             List<PeerCall.Interceptor> interceptors,
             Roster roster,
             long snapshotBytesPerSecond) {

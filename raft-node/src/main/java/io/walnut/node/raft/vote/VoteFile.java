@@ -19,26 +19,46 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * Little endian. Peer id and vote are strings: the length in bytes (u32), then the UTF-8 bytes. The CRC covers everything after
- * itself.
+ * itself. Format 2, "WVT2", ends with the version of the state (u32).
  *
  * @param previous what Ratis's own file held when this copy was written. It distinguishes a crash between the writes of the two
  *     copies from damage.
+ * @param stateVersion the version of the state that a program must support to use the directory, or 0 for format 1. It is in this
+ *     file because releases 0.2.0 and 0.3.0 refuse to start on a newer format of it
  */
-record VoteFile(UUID groupId, String peerId, Vote current, Vote previous) {
-    static final int MAGIC = 0x31545657; // "WVT1"
+record VoteFile(UUID groupId, String peerId, Vote current, Vote previous, int stateVersion) {
+    static final int MAGIC = 0x32545657; // "WVT2"
+    private static final int FIRST_MAGIC = 0x31545657; // "WVT1"
     private static final int MAX_STRING_BYTES = 1024;
+
+    VoteFile(UUID groupId, String peerId, Vote current, Vote previous) {
+        this(groupId, peerId, current, previous, 0);
+    }
 
     ByteBuffer encode() {
         byte[] peer = utf8(peerId);
         byte[] now = utf8(current.votedFor());
         byte[] before = utf8(previous.votedFor());
-        ByteBuffer bytes = ByteBuffer.allocate(4 + 4 + 16 + 4 + peer.length + 2 * (8 + 4) + now.length + before.length)
+        ByteBuffer bytes = ByteBuffer.allocate(4
+                        + 4
+                        + 16
+                        + 4
+                        + peer.length
+                        + 2 * (8 + 4)
+                        + now.length
+                        + before.length
+                        + (stateVersion == 0 ? 0 : 4))
                 .order(ByteOrder.LITTLE_ENDIAN);
         bytes.position(4);
-        bytes.putInt(MAGIC).putLong(groupId.getMostSignificantBits()).putLong(groupId.getLeastSignificantBits());
+        bytes.putInt(stateVersion == 0 ? FIRST_MAGIC : MAGIC)
+                .putLong(groupId.getMostSignificantBits())
+                .putLong(groupId.getLeastSignificantBits());
         bytes.putInt(peer.length).put(peer);
         bytes.putLong(current.term()).putInt(now.length).put(now);
         bytes.putLong(previous.term()).putInt(before.length).put(before);
+        if (stateVersion != 0) {
+            bytes.putInt(stateVersion);
+        }
         bytes.putInt(0, crc(bytes.duplicate().position(4).limit(bytes.capacity())));
         return bytes.flip();
     }
@@ -46,14 +66,18 @@ record VoteFile(UUID groupId, String peerId, Vote current, Vote previous) {
     /** Returns nothing if the bytes are damaged or not a vote. */
     static Optional<VoteFile> decode(ByteBuffer file) {
         ByteBuffer bytes = file.slice().order(ByteOrder.LITTLE_ENDIAN);
-        if (bytes.remaining() < 8 || bytes.getInt() != crc(bytes.duplicate()) || bytes.getInt() != MAGIC) {
+        if (bytes.remaining() < 8 || bytes.getInt() != crc(bytes.duplicate())) {
+            return Optional.empty();
+        }
+        int magic = bytes.getInt();
+        if (magic != MAGIC && magic != FIRST_MAGIC) {
             return Optional.empty();
         }
         UUID group = new UUID(bytes.getLong(), bytes.getLong());
         String peer = string(bytes);
         Vote current = new Vote(bytes.getLong(), string(bytes));
         Vote previous = new Vote(bytes.getLong(), string(bytes));
-        return Optional.of(new VoteFile(group, peer, current, previous));
+        return Optional.of(new VoteFile(group, peer, current, previous, magic == MAGIC ? bytes.getInt() : 0));
     }
 
     private static byte[] utf8(String text) {

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.vote;
 
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +41,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A member that can catch up from others is refused only for a foreign directory or a newer format: see {@link #recover}.
  *
- * <p>Not thread-safe, except for {@link #takeFailure}: Ratis calls the rest with its server lock held.
+ * <p>Ratis calls {@link #load} and {@link #persist} with its server lock held. The other methods are thread-safe.
  */
 public final class VoteStore {
     static final String FILE_NAME = "votes";
@@ -55,9 +56,19 @@ public final class VoteStore {
     /** Invariant: the vote that {@code raft-meta} durably holds. */
     private Vote inMeta;
 
+    /** See {@link VoteFile#stateVersion}. Written under the monitor. */
+    private volatile int stateVersion;
+
     private final AtomicBoolean failed = new AtomicBoolean();
 
-    private VoteStore(Path groupDirectory, UUID groupId, String peerId, RaftStorageMetadataFile meta, Vote inMeta) {
+    private VoteStore(
+            Path groupDirectory,
+            UUID groupId,
+            String peerId,
+            RaftStorageMetadataFile meta,
+            Vote inMeta,
+            @Nullable VoteFile copy) {
+        this.stateVersion = copy == null ? 0 : copy.stateVersion();
         this.file = groupDirectory.resolve(FILE_NAME);
         this.metaDirectory = groupDirectory.resolve("current");
         this.groupId = groupId;
@@ -78,7 +89,7 @@ public final class VoteStore {
         Vote inRatisFile = vote(meta.getMetadata());
         VoteFile copy = readCopy(groupDirectory.resolve(FILE_NAME));
         Vote verdict = decide(groupDirectory, groupId, peerId, inRatisFile, copy, logIsEmpty);
-        VoteStore store = new VoteStore(groupDirectory, groupId, peerId, meta, inRatisFile);
+        VoteStore store = new VoteStore(groupDirectory, groupId, peerId, meta, inRatisFile, copy);
         if (copy == null || !verdict.equals(inRatisFile)) {
             LOG.info("votes: group={} peer={} {} (raft-meta had {})", groupId, peerId, verdict, inRatisFile);
             store.persist(verdict);
@@ -114,7 +125,8 @@ public final class VoteStore {
             }
             long term = Math.max(
                     inRatisFile.term(), copy == null ? 0 : copy.current().term());
-            new VoteStore(groupDirectory, groupId, peerId, meta, inRatisFile).persist(new Vote(term, Vote.UNKNOWN));
+            new VoteStore(groupDirectory, groupId, peerId, meta, inRatisFile, copy)
+                    .persist(new Vote(term, Vote.UNKNOWN));
         }
     }
 
@@ -184,7 +196,7 @@ public final class VoteStore {
         VoteFile old = requireCopy(groupDirectory);
         DurableFiles.replace(
                 groupDirectory.resolve(FILE_NAME),
-                new VoteFile(groupId, peerId, old.current(), old.previous()).encode());
+                new VoteFile(groupId, peerId, old.current(), old.previous(), old.stateVersion()).encode());
     }
 
     /** Returns the member that a stopped member voted for in its latest term, or an empty string. */
@@ -227,13 +239,28 @@ public final class VoteStore {
         return failed.getAndSet(false);
     }
 
-    private void persist(Vote vote) throws IOException {
+    /** Returns the highest version that {@link #requireStateVersion} has stored, or 0. */
+    public int stateVersion() {
+        return stateVersion;
+    }
+
+    /** Makes every program that does not support this version of the state refuse the directory. Durable on return. */
+    public synchronized void requireStateVersion(int version) throws IOException {
+        if (version > stateVersion) {
+            // The two votes differ after a failed sync, and a crash may leave either in Ratis's file.
+            DurableFiles.replace(
+                    file, new VoteFile(groupId, peerId, vote(meta.getMetadata()), inMeta, version).encode());
+            stateVersion = version;
+        }
+    }
+
+    private synchronized void persist(Vote vote) throws IOException {
         Vote written = vote(meta.getMetadata());
         if (!written.equals(inMeta)) { // only the sync of its directory had failed
             DurableFiles.syncDirectory(metaDirectory);
             inMeta = written;
         }
-        DurableFiles.replace(file, new VoteFile(groupId, peerId, vote, inMeta).encode());
+        DurableFiles.replace(file, new VoteFile(groupId, peerId, vote, inMeta, stateVersion).encode());
         meta.persist(RaftStorageMetadata.valueOf(vote.term(), RaftPeerId.valueOf(vote.votedFor())));
         DurableFiles.syncDirectory(metaDirectory);
         inMeta = vote;
@@ -253,6 +280,13 @@ public final class VoteStore {
             return null;
         }
         Optional<VoteFile> copy = VoteFile.decode(DurableFiles.readUnlessNewer(file, VoteFile.MAGIC));
+        int needed = copy.map(VoteFile::stateVersion).orElse(0);
+        if (needed > StateVersion.latest()) {
+            throw new StartRefusedException(
+                    Reason.NEWER_FORMAT,
+                    file,
+                    "the state has version " + needed + ", which needs " + StateVersion.releases(needed));
+        }
         return copy.orElseThrow(() ->
                 new StartRefusedException(Reason.VOTE_COPY_CORRUPT, file, "the checksum does not match the content"));
     }

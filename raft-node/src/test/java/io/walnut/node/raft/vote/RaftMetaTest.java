@@ -99,14 +99,15 @@ class RaftMetaTest {
         for (String name : List.of(LostEntryDetector.FILE_NAME, VoteStore.FILE_NAME)) {
             Path file = cluster.groupDirectory("n1").resolve(name);
             byte[] newer = Files.readAllBytes(file);
-            newer[7]++;
+            newer[7] = '3';
             CRC32C crc = new CRC32C();
             crc.update(newer, 4, newer.length - 4);
             ByteBuffer.wrap(newer).order(ByteOrder.LITTLE_ENDIAN).putInt((int) crc.getValue());
             Files.write(file, newer);
 
             assertThatThrownBy(() -> cluster.start("n1"))
-                    .hasMessageContaining(name + ": found the newer format 2, expected 1");
+                    .hasMessageContaining(name + ": found the newer format 3, expected "
+                            + (name.equals(VoteStore.FILE_NAME) ? 2 : 1));
             assertThat(file).hasBinaryContent(newer);
         }
     }

@@ -2,6 +2,7 @@ package org.apache.ratis.server.impl;
 
 import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.WalnutRpc;
+import io.walnut.node.raft.transport.wire.PeerVersions;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -86,6 +87,7 @@ public final class SuiteTransport implements ServerFactory {
         var setup = new WalnutRpc.Setup(
                 new InetSocketAddress(LOOPBACK, peerPort(GrpcConfigKeys.Server.port(server.getProperties()))),
                 AccessControl.plaintext("suite"),
+                new PeerVersions(() -> 1),
                 List.of(new SuiteInjections(server)),
                 Roster.NONE,
                 0);

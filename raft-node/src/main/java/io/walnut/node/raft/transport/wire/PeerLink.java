@@ -43,6 +43,7 @@ public final class PeerLink {
 
     private final Loop loop;
     private final ConnectionGate gate;
+    private final PeerVersions versions;
     private final Executor resolver;
     private final Greeting greeting;
     private final Supplier<InetSocketAddress> address;
@@ -65,6 +66,7 @@ public final class PeerLink {
     public PeerLink(
             Loop loop,
             ConnectionGate gate,
+            PeerVersions versions,
             Executor resolver,
             Lane lane,
             String from,
@@ -72,6 +74,7 @@ public final class PeerLink {
             Supplier<InetSocketAddress> address) {
         this.loop = loop;
         this.gate = gate;
+        this.versions = versions;
         this.resolver = resolver;
         this.greeting = new Greeting(lane, from, to);
         this.address = address;
@@ -131,6 +134,7 @@ public final class PeerLink {
 
         private @Nullable Channel channel;
         private @Nullable GatedConnection other;
+        private int version;
         private boolean accepted;
         private boolean ended;
         private boolean checking;
@@ -164,7 +168,7 @@ public final class PeerLink {
             // If no socket can be created, Netty calls the listener in another thread.
             var _ = connecting.addListener(done -> loop.execute(() -> {
                 if (done.isSuccess()) {
-                    greeting.frame().sendTo(connecting.channel());
+                    greeting.frame(versions).sendTo(connecting.channel());
                 } else { // Netty's timeout is a ConnectException, too
                     end(
                             done.cause() instanceof ConnectTimeoutException e
@@ -183,7 +187,12 @@ public final class PeerLink {
             calls.put(request.callId(), call);
             checkLater();
             if (accepted) {
-                request.sendTo(Objects.requireNonNull(channel));
+                try {
+                    versions.check(greeting.to(), version);
+                    request.sendTo(Objects.requireNonNull(channel));
+                } catch (ProtocolException e) {
+                    end(e);
+                }
             } else {
                 unsent.add(new Frame(request.callId(), request.body(), Entry.copies(request.entries())));
             }
@@ -194,9 +203,8 @@ public final class PeerLink {
             lastFrameNanos = System.nanoTime();
             String text = frame.body() instanceof StringValue value ? value.getValue() : null;
             if (!accepted) {
-                if (!Greeting.ACCEPTED.equals(text)) {
-                    throw new ProtocolException("refused: " + text);
-                }
+                version = Greeting.versionIn(String.valueOf(text));
+                versions.check(greeting.to(), version);
                 Objects.requireNonNull(other).admitMember(greeting.to());
                 accepted = true;
                 for (Frame request = unsent.poll(); request != null; request = unsent.poll()) {

@@ -39,6 +39,7 @@ public final class PeerPort implements AutoCloseable {
 
     private final String self;
     private final ConnectionGate gate;
+    private final PeerVersions versions;
     private final Loop control;
     private final Loop data;
     private final Loop bulk = new Loop("peer-bulk");
@@ -63,6 +64,7 @@ public final class PeerPort implements AutoCloseable {
     public PeerPort(
             String self,
             ConnectionGate gate,
+            PeerVersions versions,
             InetSocketAddress address,
             Loop control,
             Loop data,
@@ -71,6 +73,7 @@ public final class PeerPort implements AutoCloseable {
             throws IOException {
         this.self = self;
         this.gate = gate;
+        this.versions = versions;
         this.control = control;
         this.data = data;
         this.handler = handler;
@@ -138,6 +141,7 @@ public final class PeerPort implements AutoCloseable {
         private final Queue<CompletableFuture<Frame>> unanswered = new ArrayDeque<>();
         private @Nullable Greeting greeting;
         private @Nullable Executor thread;
+        private int version;
         private volatile boolean accepted;
 
         Connection(Channel channel, long number) {
@@ -149,12 +153,15 @@ public final class PeerPort implements AutoCloseable {
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) throws ProtocolException {
             if (greeting == null) {
-                onGreeting(Greeting.accept(frame, self));
+                Greeting.Accepted received = Greeting.accept(frame, self, versions);
+                version = received.version();
+                onGreeting(received.greeting());
             } else if (!accepted) {
                 throw new ProtocolException("found a request before the greeting was answered");
             } else if (unanswered.size() >= PeerLink.MAX_CALLS || !channel.isWritable()) {
                 close(); // the sender has given up on some answers, or does not read them
             } else {
+                versions.check(greeting.from(), version);
                 serve(
                         frame.callId(),
                         new PeerCall(greeting.from(), greeting.lane(), number, frame.body(), frame.entries()));
@@ -198,7 +205,7 @@ public final class PeerPort implements AutoCloseable {
 
         private void acceptGreeting() {
             accepted = true;
-            Frame.ofText(0, Greeting.ACCEPTED).sendTo(channel);
+            Greeting.answer(version).sendTo(channel);
         }
 
         private void serve(long callId, PeerCall call) {

@@ -29,7 +29,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 
 class FrameTest {
-    private static final Frame GREETING = new Greeting(Lane.DATA, "n1", "n2").frame();
+    private static final PeerVersions VERSIONS = new PeerVersions(() -> 1);
+    private static final Frame GREETING = new Greeting(Lane.DATA, "n1", "n2").frame(VERSIONS);
 
     static byte[] bytes(Frame... frames) throws IOException {
         var all = new ByteArrayOutputStream();
@@ -199,12 +200,13 @@ class FrameTest {
 
     @Test
     void aLaterReleaseIsAcceptedIfItAlsoSpeaksThisVersion() throws IOException {
-        assertThat(Greeting.accept(Frame.ofText(0, "walnut-peer\n1\n3\nDATA\nn1\nn2\nmore\nlines"), "n2")
-                        .frame())
+        assertThat(Greeting.accept(Frame.ofText(0, "walnut-peer\n1\n3\nDATA\nn1\nn2\nmore\nlines"), "n2", VERSIONS)
+                        .greeting()
+                        .frame(VERSIONS))
                 .isEqualTo(GREETING);
-        assertThatThrownBy(() -> Greeting.accept(Frame.ofText(0, "walnut-peer\n2\n3\nDATA\nn1\nn2"), "n2"))
-                .hasMessageContainingAll("versions 2 to 3", "version 1", "upgrade");
-        assertThatThrownBy(() -> Greeting.accept(Frame.ofText(0, "walnut-peer\n1\n1\nDATA\nn\r1\nn2"), "n2"))
+        assertThatThrownBy(() -> Greeting.accept(Frame.ofText(0, "walnut-peer\n98\n99\nDATA\nn1\nn2"), "n2", VERSIONS))
+                .hasMessageContainingAll("version 98", "node n2", "upgrade");
+        assertThatThrownBy(() -> Greeting.accept(Frame.ofText(0, "walnut-peer\n1\n1\nDATA\nn\r1\nn2"), "n2", VERSIONS))
                 .hasMessageContaining("not the greeting");
     }
 }

@@ -48,6 +48,8 @@ class PeerLinkTest {
     private final BlockingQueue<CompletableFuture<MessageLite>> held = new LinkedBlockingQueue<>();
     private final CompletableFuture<String> disconnected = new CompletableFuture<>();
     private volatile PeerCall.Handler handler = call -> CompletableFuture.completedFuture(call.request());
+    private final AtomicInteger portState = new AtomicInteger(3);
+    private volatile PeerVersions callerVersions = new PeerVersions(() -> 3);
     private volatile PeerPort port;
 
     @BeforeEach
@@ -55,6 +57,7 @@ class PeerLinkTest {
         port = new PeerPort(
                 "n2",
                 gate,
+                new PeerVersions(portState::get),
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 control,
                 data,
@@ -68,7 +71,7 @@ class PeerLinkTest {
     }
 
     private PeerLink link(Lane lane) {
-        return new PeerLink(caller, gate, Runnable::run, lane, "n1", "n2", () -> port.address());
+        return new PeerLink(caller, gate, callerVersions, Runnable::run, lane, "n1", "n2", () -> port.address());
     }
 
     private static CompletableFuture<MessageLite> call(PeerLink link) {
@@ -91,6 +94,42 @@ class PeerLinkTest {
         Socket socket = new Socket(port.address().getAddress(), port.address().getPort());
         socket.setSoTimeout(30_000);
         return socket;
+    }
+
+    @Test
+    void anOlderProgramIsNotHeardFromTheSwitchOfTheStateOn() {
+        callerVersions = new PeerVersions(() -> 3, 1);
+        PeerLink link = link(Lane.CONTROL);
+        assertThat(call(link)).succeedsWithin(LIMIT);
+
+        portState.set(4);
+
+        assertThat(call(link)).as("on the open connection").failsWithin(LIMIT);
+        assertThat(call(link))
+                .failsWithin(LIMIT)
+                .withThrowableThat()
+                .withMessageContainingAll("node n1", "release 0.4.0 or later");
+    }
+
+    @Test
+    void anOlderProgramIsSentNothingFromTheSwitchOfTheStateOn() {
+        var callerState = new AtomicInteger(3);
+        int next = callerVersions.newest() + 1;
+        callerVersions = new PeerVersions(callerState::get, next);
+        PeerLink link = link(Lane.DATA);
+        assertThat(call(link)).succeedsWithin(LIMIT);
+        holdAnswers();
+
+        callerState.set(next);
+
+        for (String connection : List.of("open", "new")) {
+            assertThat(call(link))
+                    .as(connection)
+                    .failsWithin(LIMIT)
+                    .withThrowableThat()
+                    .withMessageContaining("node n2 does not support");
+        }
+        assertThat(held).isEmpty();
     }
 
     @Test
@@ -182,7 +221,8 @@ class PeerLinkTest {
     @Test
     void theFirstCallAfterManyFailuresReachesAMemberAtItsNewAddress() throws Exception {
         AtomicReference<InetSocketAddress> address = new AtomicReference<>();
-        PeerLink link = new PeerLink(caller, gate, Runnable::run, Lane.CONTROL, "n1", "n2", address::get);
+        PeerLink link =
+                new PeerLink(caller, gate, callerVersions, Runnable::run, Lane.CONTROL, "n1", "n2", address::get);
         try (Socket notListening = new Socket()) {
             notListening.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             address.set((InetSocketAddress) notListening.getLocalSocketAddress());
@@ -217,7 +257,8 @@ class PeerLinkTest {
 
     @Test
     void anotherNodeAtTheAddressRefuses() {
-        assertThat(call(new PeerLink(caller, gate, Runnable::run, Lane.DATA, "n1", "n3", port::address)))
+        assertThat(call(new PeerLink(
+                        caller, gate, callerVersions, Runnable::run, Lane.DATA, "n1", "n3", port::address)))
                 .failsWithin(LIMIT)
                 .withThrowableThat()
                 .withMessageContaining("expected node n3 at the address of node n2");
