@@ -3,7 +3,9 @@ package io.walnut.node;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.members.Member;
+import io.walnut.node.raft.state.SubmitException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
@@ -11,7 +13,6 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
-import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.time.Instant;
@@ -62,6 +63,7 @@ final class LogMaintenance implements AutoCloseable {
                 producers,
                 config.dataDir());
         repeatWhileLeader("upgrade the state", () -> leader.proposeStateVersion(neededStateVersion()));
+        repeatWhileLeader("finalize the upgrade", this::finalizeUpgrade);
         repeatWhileLeader("correct the time of the logs", this::correctTime);
         repeatWhileLeader("store idempotency keys", this::storeIdempotencyKeys);
     }
@@ -88,20 +90,35 @@ final class LogMaintenance implements AutoCloseable {
         return retention.compact(logId);
     }
 
-    /** Returns the version that the state should have. Version 3 is used only when needed, so that an upgrade can be rolled back. */
+    /** Returns the version that the state needs even if the upgrade is not finalized yet. */
     private int neededStateVersion() {
-        HeapUsage usage = leader.heap().usage();
-        // A cluster without logs has nothing to roll back, and should not need all members for its first topic.
-        if (group.logs().size() == 0
-                // A standby is often out of reach later, and a leader of an older release would make it a plain
-                // learner.
-                || group.members().stream().anyMatch(Member::isStandby)
-                || group.logs().needsIndexFiles()
-                || producers.needsUpgrade()
-                || leader.heap().smallestLimit().isStrainedByBatches(usage)) {
-            return StateVersion.latest();
+        if (group.members().stream().anyMatch(Member::isStandby)) {
+            return StateVersion.STANDBYS;
+        }
+        if (group.logs().needsIndexFiles()
+                || leader.heap()
+                        .smallestLimit()
+                        .isStrainedByBatches(leader.heap().usage())) {
+            return StateVersion.INDEX_FILES;
+        }
+        if (producers.needsUpgrade()) {
+            return StateVersion.PRODUCER_EXPIRY;
         }
         return dueRewind().map(Command::stateVersion).orElse(StateVersion.SETTINGS);
+    }
+
+    /** Blocks only while a changed schedule is committed. */
+    private void finalizeUpgrade() {
+        Optional<ClusterClock.Time> now = group.writes().clock().now();
+        try {
+            if (now.isPresent()) {
+                leader.finalizer().step(now.get().earliestMs());
+            }
+        } catch (SubmitException e) {
+            // Leadership or the members have changed. The next run tries again.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     /** Sets the time of the logs back if it is ahead of the clocks of a majority. Does not block. */

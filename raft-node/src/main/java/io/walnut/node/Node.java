@@ -174,7 +174,8 @@ public final class Node implements AutoCloseable {
                                     service,
                                     metrics,
                                     access,
-                                    new AdminServices(group, config, service.imports(), packsForBackups)));
+                                    new AdminServices(
+                                            group, config, service.imports(), leader.finalizer(), packsForBackups)));
             Node node = new Node(config, group, leader, grpc, opened);
             if (embedded) {
                 return node;

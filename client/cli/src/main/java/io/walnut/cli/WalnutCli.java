@@ -150,7 +150,7 @@ public final class WalnutCli {
         commands.put("takeover", TakeoverCommand::new);
         commands.put("backup", () -> new BackupCommand(terminal));
         commands.put("restore", RestoreCommand::new);
-        commands.put("upgrade", UpgradeCommand::new);
+        commands.put("upgrade", () -> UpgradeCommand.withSubcommands(terminal));
         commands.put("alarm", () -> AlarmCommand.withSubcommands(terminal));
         commands.put("log-level", () -> LogLevelCommand.withSubcommands(terminal));
         commands.put("config", () -> ConfigCommand.withSubcommands(terminal));

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param segmentBytes size of a segment file of the WAL
  * @param openSegments sealed segments that the WAL keeps open
  * @param electionTimeout shortest time without a leader after which a node stands for election
+ * @param finalizeAfter how long all members support a newer version of the state before the leader switches to it
  * @param catchUpBytes bytes per second for all readers that are far behind the end of their log; 0 for no limit
  * @param tierStore where archived records are stored; empty if tiered storage is off
  */
@@ -45,6 +46,7 @@ public record NodeConfig(
         Append append,
         Snapshot snapshot,
         Duration electionTimeout,
+        Duration finalizeAfter,
         ClientQuota quota,
         long catchUpBytes,
         SecurityConfig security,
@@ -168,6 +170,7 @@ public record NodeConfig(
                         get(values, Settings.HEAP_BATCHES),
                         get(values, Settings.SNAPSHOT_SEND_RATE)),
                 get(values, Settings.ELECTION_TIMEOUT),
+                get(values, Settings.FINALIZE_AFTER),
                 new ClientQuota(get(values, Settings.CLIENT_BYTES), get(values, Settings.CLIENT_REQUESTS)),
                 get(values, Settings.CATCH_UP_BYTES),
                 SecurityConfig.of(values),

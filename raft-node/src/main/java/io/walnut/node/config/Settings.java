@@ -122,6 +122,11 @@ final class Settings {
             "1d",
             duration(Duration.ofSeconds(1), Duration.ofDays(3650)),
             "time without appends after which a log forgets a producer that has no name");
+    static final Setting<Duration> FINALIZE_AFTER = new Setting<>(
+            "upgrade.finalize-after",
+            "1d",
+            duration(Duration.ofSeconds(1), Duration.ofDays(3650)),
+            "time from the upgrade of the last member until the state switches to the new version");
     static final Setting<Integer> IN_FLIGHT_ENTRIES =
             new Setting<>("append.in-flight-entries", "8", integer(1, 256), "Raft entries of appends in flight");
     static final Setting<Duration> APPEND_TIMEOUT = new Setting<>(
@@ -366,6 +371,7 @@ final class Settings {
             CONNECTION_CALLS,
             HEAP_PERCENT,
             PRODUCER_IDLE_TIME,
+            FINALIZE_AFTER,
             IN_FLIGHT_ENTRIES,
             APPEND_TIMEOUT,
             SNAPSHOT_BYTES,

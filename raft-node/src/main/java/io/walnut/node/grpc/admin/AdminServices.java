@@ -8,6 +8,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.service.ImportOperations;
+import io.walnut.node.service.group.UpgradeFinalizer;
 import io.walnut.node.support.NodeReport;
 import java.util.List;
 import java.util.Optional;
@@ -18,7 +19,9 @@ public record AdminServices(
         RaftGroupNode group,
         NodeConfig config,
         ImportOperations imports,
-        @Nullable ObjectStore tierStore) implements GrpcServer.Cluster {
+        UpgradeFinalizer finalizer,
+        @Nullable ObjectStore tierStore)
+        implements GrpcServer.Cluster {
     @Override
     public Optional<String> clientAddress(String nodeId) {
         return group.membership().clientAddress(nodeId);
@@ -33,6 +36,7 @@ public record AdminServices(
                 new HashService(group, errors),
                 new MemberService(group, errors),
                 new StorageService(group, errors),
+                new UpgradeService(finalizer, errors),
                 new SupportService(new NodeReport(config, metrics), errors));
     }
 }

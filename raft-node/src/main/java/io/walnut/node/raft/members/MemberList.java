@@ -21,9 +21,14 @@ import org.apache.ratis.server.RaftConfiguration;
  * @param since the index of the first entry with that id
  * @param solitary whether the group is known never to have had a second member
  */
-record MemberList(long index, String history, long since, boolean solitary, List<Member> members) {
+record MemberList(
+        long index, String history, long since, boolean solitary, List<Member> members, UpgradeSchedule upgrade) {
     MemberList {
         members = List.copyOf(members);
+    }
+
+    MemberList(long index, String history, long since, boolean solitary, List<Member> members) {
+        this(index, history, since, solitary, members, UpgradeSchedule.NONE);
     }
 
     static MemberList of(RaftConfiguration configuration) {
@@ -48,7 +53,8 @@ record MemberList(long index, String history, long since, boolean solitary, List
                 attributes.getOrDefault("history", ""),
                 Long.parseLong(attributes.getOrDefault("since", "0")),
                 Boolean.parseBoolean(attributes.get("solitary")),
-                members);
+                members,
+                UpgradeSchedule.decode(attributes.getOrDefault("upgrade", "")));
     }
 
     private static Member.State learner(String state) {
@@ -79,6 +85,7 @@ record MemberList(long index, String history, long since, boolean solitary, List
                                 "history=" + history,
                                 "since=" + since,
                                 "solitary=" + solitary,
+                                "upgrade=" + upgrade.encode(),
                                 "state=" + member.state().text(),
                                 "replaces=" + member.replaces(),
                                 "ordered=" + member.pinned()))
@@ -89,8 +96,8 @@ record MemberList(long index, String history, long since, boolean solitary, List
     /** Returns this list as the content of a new entry. */
     MemberList at(long newIndex) {
         return history.isEmpty()
-                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, false, members)
-                : new MemberList(newIndex, history, since, solitary && members.size() == 1, members);
+                ? new MemberList(newIndex, UUID.randomUUID().toString(), newIndex, false, members, upgrade)
+                : new MemberList(newIndex, history, since, solitary && members.size() == 1, members, upgrade);
     }
 
     Optional<Member> find(String id) {
@@ -114,7 +121,11 @@ record MemberList(long index, String history, long since, boolean solitary, List
     }
 
     MemberList withMembers(Stream<Member> changed) {
-        return new MemberList(index, history, since, solitary, changed.toList());
+        return new MemberList(index, history, since, solitary, changed.toList(), upgrade);
+    }
+
+    MemberList withUpgrade(UpgradeSchedule changed) {
+        return new MemberList(index, history, since, solitary, members, changed);
     }
 
     private Stream<Member> others(String id) {

@@ -19,6 +19,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.impl.MemberSeam;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -152,6 +153,30 @@ public final class MembershipChanges {
         throw notLeader();
     }
 
+    /** Returns the schedule in this member's latest configuration. Does not block. */
+    public UpgradeSchedule upgradeSchedule() {
+        return view.own().upgrade();
+    }
+
+    /** Stores a schedule, unless another leader has replaced the expected one. */
+    public void replaceUpgradeSchedule(UpgradeSchedule expected, UpgradeSchedule next)
+            throws SubmitException, InterruptedException {
+        MemberList now = committed();
+        if (!now.upgrade().equals(expected)) {
+            throw notLeader();
+        }
+        append(now.withUpgrade(next));
+    }
+
+    /**
+     * Returns the term of the entry before the latest configuration, or -1 if it was purged. Each term begins with a configuration, so
+     * until a leader writes another one, this is the term of its predecessor.
+     */
+    public long previousTerm() {
+        TermIndex before = view.division().getRaftLog().getTermIndex(view.own().index() - 1);
+        return before == null ? -1 : before.getTerm();
+    }
+
     /** Takes the next steps of joins and replacements. Called regularly while this member leads. */
     void proceed() throws SubmitException, InterruptedException {
         MemberList own = view.own();
@@ -208,17 +233,20 @@ public final class MembershipChanges {
 
     private void append(MemberList next) throws SubmitException, InterruptedException {
         long term = view.division().getInfo().getCurrentTerm();
+        boolean sameMembers = next.members().equals(view.own().members());
         if (!MemberSeam.change(
                 view.division(), next.index(), index -> next.at(index).peers())) {
             throw notLeader();
         }
-        LOG.info(
-                "node={}: changes the members to {}",
-                view.self,
-                next.members().stream()
-                        .map(member -> member.id() + "=" + member.state().text())
-                        .sorted()
-                        .toList());
+        if (!sameMembers) {
+            LOG.info(
+                    "node={}: changes the members to {}",
+                    view.self,
+                    next.members().stream()
+                            .map(member -> member.id() + "=" + member.state().text())
+                            .sorted()
+                            .toList());
+        }
         long index = view.own().index();
         if (!await(TIMEOUT, () -> view.committed() >= index)
                 || view.division().getInfo().getCurrentTerm() != term) {

@@ -35,6 +35,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final FreeSpaceGuard freeSpace;
     private final HeapGuard heap;
     private final StateUpgrade upgrade;
+    private final UpgradeFinalizer finalizer;
 
     public GroupLeader(RaftGroupNode group, LogReplica replica, NodeConfig config, NodeMetrics metrics) {
         this.group = group;
@@ -53,6 +54,11 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         this.heap = new HeapGuard(
                 group.logs().pages()::index, config, Runtime.getRuntime().maxMemory(), metrics.heapRefused);
         this.upgrade = new StateUpgrade(group, this, nodeId);
+        this.finalizer = new UpgradeFinalizer(group, this, upgrade, config);
+    }
+
+    public UpgradeFinalizer finalizer() {
+        return finalizer;
     }
 
     public AppendBatcher<?> batcher() {
@@ -97,7 +103,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         }
     }
 
-    /** Begins the switch to the highest version of the state, up to this one, that all members support. */
+    /** Begins the switch to this version of the state if all members support it. A new cluster takes the newest possible one. */
     public void proposeStateVersion(int version) {
         upgrade.poll(version);
     }
@@ -151,6 +157,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         }
         long nowMs;
         try {
+            upgrade.awaitFirstVersion();
             nowMs = nowMs();
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);

@@ -1,29 +1,29 @@
 package io.walnut.node.service.group;
 
 import io.walnut.node.raft.RaftGroupNode;
-import io.walnut.node.raft.members.Member;
-import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.service.ServiceException;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Switches the replicated state to a newer version, which allows new kinds of commands. The leader does so when that version is needed
- * and every other member has reported that it supports it. A member that did not would skip the new commands, and its logs would
- * differ from then on. The switch is an entry of the log, so later leaders need not ask again. Thread-safe.
+ * Switches the replicated state to a newer version, which allows new kinds of commands. That locks out the members that do not support
+ * the version, so the leader waits until every member has reported support. Only a new cluster needs no more than a majority. The switch
+ * is an entry of the log, so later leaders need not ask again. Thread-safe.
  */
 final class StateUpgrade {
     private static final Logger LOG = LoggerFactory.getLogger(StateUpgrade.class);
 
     /** Long enough for a new leader to hear from all members that are up. */
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
+
+    /** A request may cause the switch up to this version, as in release 0.3.0. Later ones are left to {@link UpgradeFinalizer}. */
+    private static final int LAST_ON_DEMAND = 3;
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
     private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
@@ -32,8 +32,8 @@ final class StateUpgrade {
     private final GroupLeader leader;
     private final String nodeId;
 
-    /** The newest version that each other member supports, as it last reported. */
-    private final Map<String, Integer> versions = new HashMap<>();
+    /** A member that is down may be going back to an older release, but never to the first one, whose peer protocol differs. */
+    private final Set<String> supportSettings = new HashSet<>();
 
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null);
     private long nextWarningNanos = System.nanoTime();
@@ -46,23 +46,45 @@ final class StateUpgrade {
 
     /** See {@link GroupLeader#requireStateVersion}. */
     void require(int version) throws ServiceException {
+        if (group.logs().version() >= version) {
+            return;
+        }
+        String needs = "this request needs version " + version + " of the replicated state, but ";
+        if (version > LAST_ON_DEMAND && !isNewCluster()) {
+            leader.requireLeader();
+            if (group.logs().version() < version) {
+                throw ServiceException.refused(
+                        needs
+                                + "the cluster has not switched to it yet; upgrade all nodes, and run 'walnut upgrade finalize'");
+            }
+        }
+        switchTo(version, needs);
+    }
+
+    /** Waits until a new cluster has chosen its version, which it must do before it gets its first log. */
+    void awaitFirstVersion() throws ServiceException {
+        if (isNewCluster()) {
+            switchTo(StateVersion.SETTINGS, "the new cluster has not chosen the version of its state: ");
+        }
+    }
+
+    private boolean isNewCluster() {
+        return group.logs().version() == 1 && group.logs().pages().index().catalogVersion() == 0;
+    }
+
+    /** Returns when the state has at least this version. The message of a failure begins with {@code context}. */
+    void switchTo(int version, String context) throws ServiceException {
         long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         while (group.logs().version() < version) {
             leader.requireLeader();
-            String needs = "this request needs version " + version + " of the replicated state, but ";
-            Map<String, FollowerFields> answering = group.followers();
-            String delay = "no majority has confirmed the switch in time; try again";
-            for (String id : others()) {
-                FollowerFields fields = answering.get(id);
-                if (fields == null) {
-                    delay = "node " + id
-                            + " has not reported that it supports this version; start, upgrade or remove that node";
-                } else if (fields.stateVersion() < version) {
-                    throw ServiceException.refused(needs + "node " + id + " runs an older release; upgrade all nodes");
-                }
+            SupportedVersions supported = SupportedVersions.of(group, nodeId);
+            String problem = context
+                    + supported.obstacle(version).orElse("no majority has confirmed the switch in time; try again");
+            if (supported.common() < version) {
+                throw ServiceException.refused(problem);
             }
             if (System.nanoTime() - deadlineNanos > 0) {
-                throw ServiceException.unavailable(needs + delay);
+                throw ServiceException.unavailable(problem);
             }
             poll(version);
             try {
@@ -74,46 +96,44 @@ final class StateUpgrade {
         }
     }
 
-    private List<String> others() {
-        return group.members().stream()
-                .map(Member::id)
-                .filter(id -> !id.equals(nodeId))
-                .toList();
+    synchronized boolean isSwitching() {
+        return !upgrade.isDone();
     }
 
-    /** Proposes the highest version up to this one that all members support. Does not wait for the result. */
-    synchronized void poll(int neededVersion) {
-        Map<String, FollowerFields> answering = group.followers();
-        answering.forEach((id, fields) -> versions.put(id, fields.stateVersion()));
-        List<String> others = others();
-        versions.keySet().retainAll(others);
-        int version = neededVersion;
-        for (String id : others) {
-            // A node that is down may be going back to the previous release, which supports only the settings.
-            int reported = versions.getOrDefault(id, 0);
-            version =
-                    Math.min(version, answering.containsKey(id) ? reported : Math.min(reported, StateVersion.SETTINGS));
+    /** Proposes this version if all members support it, and the newest possible one in a new cluster. Does not wait for the result. */
+    synchronized void poll(int wanted) {
+        if (isSwitching() || group.logs().version() >= wanted) {
+            return;
         }
-        if (group.logs().version() < neededVersion && System.nanoTime() - nextWarningNanos >= 0) {
-            warnOfStandbys(neededVersion, answering);
-        }
-        if (group.logs().version() < version && upgrade.isDone()) {
-            LOG.info("all nodes support version {} of the state; switching to it", version);
-            upgrade = leader.submit(new Command.Upgrade(version));
-        }
-    }
-
-    private void warnOfStandbys(int version, Map<String, FollowerFields> answering) {
-        for (Member member : group.members()) {
-            FollowerFields fields = answering.get(member.id());
-            if (member.isStandby() && (fields == null || fields.stateVersion() < version)) {
-                LOG.warn(
-                        "node={}: the switch to version {} of the state waits for standby {}; if this lasts, start, upgrade or remove that node",
-                        nodeId,
-                        version,
-                        member.id());
-                nextWarningNanos = System.nanoTime() + WARNING_INTERVAL.toNanos();
+        SupportedVersions supported = SupportedVersions.of(group, nodeId);
+        supported.byMember().forEach((id, version) -> {
+            if (version >= StateVersion.SETTINGS) {
+                supportSettings.add(id);
             }
+        });
+        supportSettings.retainAll(supported.byMember().keySet());
+        if (isNewCluster()) {
+            if (supported.hasMajority()) {
+                LOG.info("node={}: the new cluster starts in version {} of the state", nodeId, supported.common());
+                upgrade = leader.submit(new Command.Upgrade(supported.common()));
+            }
+        } else if (supported.obstacle(wanted).isEmpty()) {
+            propose(wanted);
+        } else if (group.logs().version() < StateVersion.SETTINGS
+                && supportSettings.equals(supported.byMember().keySet())) {
+            propose(StateVersion.SETTINGS);
+        } else if (System.nanoTime() - nextWarningNanos >= 0) {
+            nextWarningNanos = System.nanoTime() + WARNING_INTERVAL.toNanos();
+            LOG.warn(
+                    "node={}: the switch to version {} of the state waits: {}",
+                    nodeId,
+                    wanted,
+                    supported.obstacle(wanted).orElseThrow());
         }
+    }
+
+    private void propose(int version) {
+        LOG.info("all nodes support version {} of the state; switching to it", version);
+        upgrade = leader.submit(new Command.Upgrade(version));
     }
 }

@@ -14,6 +14,7 @@ import io.walnut.node.net.FreePorts;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.members.Member;
+import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,6 +43,7 @@ class StandbyLimitsTest {
                         voter, new GroupReplica(voter, "n0", directory.resolve("keys")), config, new NodeMetrics());
                 CapacityWatch _ = new CapacityWatch(voter, leader, config)) {
             await("a leader", voter::isReadyLeader);
+            leader.submit(new Command.Upgrade(StateVersion.SETTINGS)).join();
             try (RaftGroupNode other = start(config(1, ports, "always"))) {
                 other.health().reportHeap(SMALL_HEAP, true);
                 String address = "127.0.0.1:" + ports.get(1);
@@ -62,7 +64,7 @@ class StandbyLimitsTest {
             await("the standby is silent", () -> voter.followers().isEmpty());
 
             assertThat(loggedBy(() -> leader.proposeStateVersion(StateVersion.latest())))
-                    .anyMatch(line -> line.contains("waits for standby n1"));
+                    .anyMatch(line -> line.contains("waits: node n1 has not reported"));
         }
     }
 
