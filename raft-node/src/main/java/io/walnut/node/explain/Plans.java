@@ -75,6 +75,11 @@ public final class Plans {
         return steps;
     }
 
+    /** Builds of the first three releases report the same version, but support different versions of the state. */
+    private static String release(ClusterStatus member) {
+        return member.version().equals("0.1.0-SNAPSHOT") ? "0." + member.stateVersion() + ".0" : member.version();
+    }
+
     /** What would go wrong if the members were restarted one by one with a program that supports this version of the state. */
     public static Answer upgrade(ClusterView before, ClusterView now, int stateVersion) {
         List<String> problems = new ArrayList<>();
@@ -86,7 +91,7 @@ public final class Plans {
             } else if (member.stateVersion() == 1) {
                 problems.add(
                         id
-                                + " runs the first release, which cannot talk to this one; stop all nodes, and then start the new ones");
+                                + " runs the first release (0.1.0), which cannot talk to this one; stop all nodes, and then start the new ones");
             }
         });
         if (now.majority() == now.voters().size()) {
@@ -109,7 +114,7 @@ public final class Plans {
                 now.ids().stream()
                         .sorted(Comparator.comparing(leader::equals))
                         .map(id -> id + ", which runs "
-                                + Objects.requireNonNull(now.answers().get(id)).version()
+                                + release(Objects.requireNonNull(now.answers().get(id)))
                                 + (id.equals(leader) ? " and leads" : ""))
                         .toList());
     }
