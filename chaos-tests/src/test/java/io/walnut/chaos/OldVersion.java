@@ -7,30 +7,21 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** The oldest version that can run beside this one. It is built from the history, unless {@code walnut.old-checkout} names a build. */
+/** The previous release. It is built from the history, unless {@code walnut.old-checkout} names a build. */
 public final class OldVersion {
-    /** The commit that brought version 1 of the peer protocol. */
-    private static final String OLD = "e45f45a";
+    /** Release 0.3.0, whose build calls itself 0.1.0-SNAPSHOT. */
+    private static final String OLD = "e82acef";
 
     private OldVersion() {}
 
     /** Returns the directory with its {@code lib/}. */
     public static synchronized Path home() throws Exception {
-        Path checkout = Path.of(System.getProperty("walnut.old-checkout", "target/old-version"))
+        Path checkout = Path.of(System.getProperty("walnut.old-checkout", "target/release-" + OLD))
                 .toAbsolutePath();
         Path home = checkout.resolve("deploy/target/walnut-0.1.0-SNAPSHOT");
         if (!Files.exists(checkout)) {
             run("git", "clone", "--quiet", "--no-checkout", "..", checkout.toString());
             run("git", "-C", checkout.toString(), "checkout", "--quiet", OLD);
-            Path pom = checkout.resolve("pom.xml"); // that commit has lint warnings
-            Files.writeString(
-                    pom,
-                    Files.readString(pom)
-                            .replace("<arg>-Werror</arg>", "")
-                            .replace(
-                                    "-Xplugin:ErrorProne",
-                                    "-Xplugin:ErrorProne -XepDisableAllChecks -XepAllErrorsAsWarnings")
-                            .replace("NullAway:ERROR", "NullAway:OFF"));
         }
         if (!Files.exists(home.resolve("lib"))) {
             run(checkout.resolve("walnut").toString(), "--version");

@@ -58,10 +58,6 @@ final class Runner {
         this.backend = ClusterBackends.named(options.backend());
         this.workload = Workloads.named(options.workload());
         this.faults = Faults.named(options.faults());
-        if (workload.usesKafka() && !backend.supportsKafka()) {
-            throw new IllegalArgumentException(
-                    "backend '" + backend.name() + "' has no Kafka port; choose another backend or workload");
-        }
         backend.missing().ifPresent(what -> {
             throw new IllegalArgumentException("backend '" + backend.name() + "' cannot run here: " + what);
         });

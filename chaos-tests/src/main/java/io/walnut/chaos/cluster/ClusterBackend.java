@@ -20,16 +20,12 @@ public interface ClusterBackend {
     /** Returns the abilities of such a cluster, and the types of {@link Network.Trouble} that its network can make. */
     Set<Class<?>> abilities();
 
-    default boolean supportsKafka() {
-        return true;
-    }
-
     /**
      * Creates a cluster without starting its nodes.
      *
      * @param directory for everything that the cluster writes; absent or empty
      * @param seed of the cluster's random choices, such as some settings of its nodes
-     * @param kafka whether the nodes have a Kafka port; needs {@link #supportsKafka}
+     * @param kafka whether the nodes have a Kafka port
      */
     Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException;
 

@@ -31,7 +31,6 @@ public final class NodeSettings {
 
     /**
      * Returns a value for {@link #HEAP_BATCHES} from 10 to 160. With the smallest, index files are written and merged all the time.
-     * With the largest, the cluster switches to them only when the faults have begun.
      */
     public static String heapBatches(long seed) {
         return Integer.toString(10 << new SplittableRandom(seed).nextInt(5));

@@ -49,16 +49,11 @@ public final class UpgradeCluster implements Cluster, Versions {
             return ABILITIES;
         }
 
-        /** The older version may not have a Kafka port. */
-        @Override
-        public boolean supportsKafka() {
-            return false;
-        }
-
         @Override
         public Cluster create(Path directory, int nodes, long seed, boolean kafka) throws IOException {
+            LocalCluster.Settings settings = NodeSettings.forAnyVersion(nodes);
             return new UpgradeCluster(
-                    LocalCluster.create(directory, NodeSettings.forAnyVersion(nodes)),
+                    LocalCluster.create(directory, kafka ? settings.kafka() : settings),
                     Path.of(System.getenv(OLD_HOME)));
         }
     }
@@ -92,6 +87,11 @@ public final class UpgradeCluster implements Cluster, Versions {
     @Override
     public void upgrade(Node node) {
         old.remove(node);
+    }
+
+    /** Makes the node run the older version again from its next start on. */
+    public void rollBack(Node node) {
+        old.add(node);
     }
 
     @Override

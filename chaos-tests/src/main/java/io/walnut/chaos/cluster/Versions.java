@@ -3,7 +3,7 @@ package io.walnut.chaos.cluster;
 import io.walnut.chaos.cluster.Cluster.Node;
 import java.util.List;
 
-/** Nodes that begin with an older version of Walnut. There is no way back, as in production. */
+/** Nodes that begin with an older version of Walnut. */
 public interface Versions {
     /** Returns the nodes that still start with the older version. */
     List<Node> old();

@@ -1,7 +1,6 @@
 package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.chaos.Await;
 import io.walnut.chaos.OldVersion;
@@ -10,15 +9,12 @@ import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Alarms;
 import io.walnut.client.Walnut;
-import io.walnut.client.WalnutException;
-import io.walnut.node.explain.ClusterView;
-import io.walnut.node.explain.MemberSurvey;
-import io.walnut.node.explain.Plans;
-import io.walnut.wal.logs.StateVersion;
+import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -39,13 +35,17 @@ class RollingUpgradeTest {
         void node(String id) throws IOException;
     }
 
+    private interface Progress {
+        void await() throws Exception;
+    }
+
     private LocalCluster create() throws IOException {
         return LocalCluster.create(directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3));
     }
 
-    private static void roll(LocalCluster cluster, NumberedLoad load, Start start) throws Exception {
+    private static void roll(LocalCluster cluster, Progress load, Start start) throws Exception {
         for (NodeLayout node : cluster.nodes()) {
-            load.awaitMore(100);
+            load.await();
             long begin = System.nanoTime();
             cluster.stop(node.id());
             System.out.println(node.id() + " stopped in " + (System.nanoTime() - begin) / 1_000_000 + " ms");
@@ -54,7 +54,7 @@ class RollingUpgradeTest {
                             .findFirst()
                             .orElseThrow())
                     .endsWith("stopped");
-            load.awaitMore(100); // with the second node down, this takes an old and a new one
+            load.await(); // with the second node down, this takes an old and a new one
             start.node(node.id());
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
         }
@@ -68,7 +68,7 @@ class RollingUpgradeTest {
             try (Walnut client = Walnut.connect(cluster.endpoints());
                     NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
                 for (int round = 0; round < 10; round++) {
-                    roll(cluster, load, cluster::start);
+                    roll(cluster, () -> load.awaitMore(100), cluster::start);
                 }
                 load.verifyAt(cluster.nodes());
             }
@@ -76,25 +76,74 @@ class RollingUpgradeTest {
     }
 
     @Test
-    void aRollingUpgradeFailsNoAppend() throws Exception {
-        LocalCluster cluster = create();
+    void anUpgradeItsRollbackAndTheSwitchLoseNoRecordOfAnyProtocol() throws Exception {
+        LocalCluster cluster = LocalCluster.create(
+                directory,
+                LogContent.steadyNodes()
+                        .kafka()
+                        .rest()
+                        .with("snapshot.every", "5s")
+                        .with("index.heap-batches", "100"));
         try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
                 Walnut walnut = LogContent.connect(cluster)) {
             versions.startAll();
             cluster.awaitReady(LocalCluster.START_TIMEOUT);
-            Alarms alarms = new Alarms(walnut.admin());
-            assertThatThrownBy(alarms::list, "the old version has no alarms").isInstanceOf(WalnutException.class);
-            Await.until("the check passes", () -> {
-                ClusterView view = ClusterView.of(MemberSurvey.of(walnut, cluster.endpoints()), walnut.status());
-                return Plans.upgrade(view, view, StateVersion.latest()).ok();
-            });
-            try (Walnut client = Walnut.connect(cluster.endpoints());
-                    NumberedLoad load = new NumberedLoad(client, Duration.ZERO)) {
-                roll(cluster, load, id -> upgrade(versions, id));
+            Await.until(
+                    "the check passes", () -> upgradeCommand(cluster, "check").exitCode() == 0);
+            try (ProtocolsLoad load = new ProtocolsLoad(cluster, walnut)) {
+                roll(cluster, load::awaitMore, id -> upgrade(versions, id));
+                assertThat(upgradeCommand(cluster, "status").out()).contains("release 0.3.0 or later");
+                roll(cluster, load::awaitMore, id -> rollBack(versions, id));
+                roll(cluster, load::awaitMore, id -> upgrade(versions, id));
+                assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.4.0 or later");
+                roll(cluster, load::awaitMore, cluster::start);
+                load.verify();
+            }
+            Await.until(
+                    "no alarm is left", () -> new Alarms(walnut.admin()).list().isEmpty());
+        }
+    }
+
+    @Test
+    void thePreviousReleaseNeitherOpensASwitchedDirectoryNorGetsEntries() throws Exception {
+        LocalCluster cluster = LocalCluster.create(directory, LogContent.steadyNodes());
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
+                Walnut walnut = LogContent.connect(cluster)) {
+            versions.nodes().forEach(versions::upgrade);
+            versions.startAll();
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+            NodeLayout node = cluster.node("n3");
+            try (NumberedLoad load = new NumberedLoad(walnut, Duration.ofMillis(20))) {
+                assertThat(LogContent.commonHash(walnut)).isNotEmpty();
+                cluster.kill("n3");
+                rollBack(versions, "n3");
+                Await.until("the old program has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n3"));
+                assertThat(node.outputFile()).content().contains("found the newer format 2", "Refusing to start");
+
+                DurableFiles.deleteTree(node.dataDirectory());
+                versions.startAll();
+                Await.until(
+                        "the old program says what it needs",
+                        LocalCluster.START_TIMEOUT,
+                        () -> Files.readString(node.outputFile()).contains("upgrade that node to release 0.4.0"));
+                load.awaitMore(200);
+                assertThat(walnut.status(node.endpoint()).commitIndex()).isLessThanOrEqualTo(0);
+
+                cluster.stop("n3");
+                upgrade(versions, "n3");
+                cluster.awaitReady(LocalCluster.START_TIMEOUT);
                 load.verifyAt(cluster.nodes());
             }
-            Await.until("no alarm is left", () -> alarms.list().isEmpty());
         }
+    }
+
+    private static Program.Ended upgradeCommand(LocalCluster cluster, String name) {
+        return InlineProgram.run(List.of("upgrade", name, "--endpoints", cluster.endpoints()));
+    }
+
+    private static void rollBack(UpgradeCluster versions, String id) throws IOException {
+        versions.nodes().stream().filter(node -> node.id().equals(id)).forEach(versions::rollBack);
+        versions.startAll();
     }
 
     @ParameterizedTest(name = "the leader is old: {0}")
@@ -105,6 +154,10 @@ class RollingUpgradeTest {
                 LogContent.steadyNodes().with("wal.segment-size", "16MiB").with("snapshot.every", "2s"));
         try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.home());
                 Walnut walnut = LogContent.connect(cluster)) {
+            versions.startAll();
+            walnut.createLog("from-the-old-release");
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+            cluster.stop();
             versions.nodes().stream()
                     .filter(node -> node.id().equals("n3") == oldLeader)
                     .forEach(versions::upgrade);

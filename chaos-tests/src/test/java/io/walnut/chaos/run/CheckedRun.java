@@ -22,12 +22,24 @@ final class CheckedRun {
     static ChaosRun.Result on(
             Cluster cluster, Path directory, long seed, long seconds, List<Fault> faults, Duration faultEvery)
             throws Exception {
+        return on(cluster, directory, seed, seconds, faults, faultEvery, "append-read");
+    }
+
+    static ChaosRun.Result on(
+            Cluster cluster,
+            Path directory,
+            long seed,
+            long seconds,
+            List<Fault> faults,
+            Duration faultEvery,
+            String workload)
+            throws Exception {
         ChaosRun.Result result = new ChaosRun(
                         cluster,
                         new ChaosRun.Settings(
                                 seed,
                                 Duration.ofSeconds(seconds),
-                                Workloads.named("append-read"),
+                                Workloads.named(workload),
                                 faults,
                                 faultEvery,
                                 PROCESSES,

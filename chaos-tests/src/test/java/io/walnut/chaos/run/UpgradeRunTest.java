@@ -10,9 +10,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nodes are upgraded one by one between kills and pauses, and the checker watches. */
 @Tag("slow")
@@ -21,13 +22,15 @@ class UpgradeRunTest {
     private static final long SECONDS = Long.getLong("walnut.seconds", 120);
     private static final long SEED = Long.getLong("walnut.seed", 1);
 
-    @Test
-    void nothingIsLostWhileTwoVersionsRunTogether(@TempDir Path directory) throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"append-read", "service", "kafka"})
+    void nothingIsLostWhileTwoVersionsRunTogether(String workload, @TempDir Path directory) throws Exception {
         LocalCluster local = LocalCluster.create(
-                directory.resolve("cluster"), LocalCluster.Settings.ofNodes(3).with("snapshot.every", "5s"));
+                directory.resolve("cluster"),
+                LocalCluster.Settings.ofNodes(3).kafka().with("snapshot.every", "5s"));
         try (UpgradeCluster cluster = new UpgradeCluster(local, OldVersion.home())) {
             var faults = Faults.named(List.of("upgrade", "kill-leader", "pause-leader"));
-            CheckedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10));
+            CheckedRun.on(cluster, directory, SEED, SECONDS, faults, Duration.ofSeconds(10), workload);
             assertThat(cluster.old()).as("nodes that were not upgraded").isEmpty();
         }
     }
