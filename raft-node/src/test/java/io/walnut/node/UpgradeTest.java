@@ -1,14 +1,22 @@
 package io.walnut.node;
 
+import static io.walnut.node.raft.LoopbackCluster.await;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.net.FreePorts;
+import io.walnut.protocol.admin.v1.FinalizeUpgradeRequest;
+import io.walnut.protocol.admin.v1.GetUpgradeStatusRequest;
+import io.walnut.protocol.admin.v1.PostponeUpgradeRequest;
+import io.walnut.protocol.admin.v1.UpgradeServiceGrpc;
+import io.walnut.protocol.admin.v1.UpgradeStatus;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +29,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,8 +45,8 @@ class UpgradeTest {
 
     UpgradeTest() throws IOException {}
 
-    @Test
-    void recordsOfTheFirstReleaseCanBeCompactedAndLeasedAndSurviveASnapshotInTheNewFormat() throws Exception {
+    @BeforeEach
+    void unpack() throws IOException {
         try (var zip =
                 new ZipInputStream(Objects.requireNonNull(getClass().getResourceAsStream("/golden/node-0.1.0.zip")))) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
@@ -48,8 +57,12 @@ class UpgradeTest {
                 }
             }
         }
+    }
+
+    @Test
+    void recordsOfTheFirstReleaseCanBeCompactedAndLeasedAndSurviveASnapshotInTheNewFormat() throws Exception {
         try (Node _ = start();
-                Walnut walnut = Walnut.connect("127.0.0.1:" + ports.get(1))) {
+                Walnut walnut = connect()) {
             assertThat(values(walnut))
                     .isEqualTo(IntStream.range(1, 20).mapToObj(i -> "v" + i).toList());
             walnut.alter("prices", LogSettings.UNCHANGED.withCompactByKey(true));
@@ -63,14 +76,83 @@ class UpgradeTest {
             }
         }
         try (Node _ = start();
-                Walnut walnut = Walnut.connect("127.0.0.1:" + ports.get(1))) {
+                Walnut walnut = connect()) {
             assertThat(values(walnut)).containsExactly("v5", "v17", "v18", "v19");
             assertThatThrownBy(() -> walnut.commitCursor("prices", "cache", 1))
                     .hasMessageContaining("leased by 'worker'");
         }
     }
 
+    @Test
+    void theScheduleOfTheSwitchSurvivesRestartsAndCanBePostponed() throws Exception {
+        long dueMs;
+        try (Node _ = start();
+                Walnut walnut = connect()) {
+            await("a schedule", () -> status(walnut).getSwitchAtMs() > 0);
+            dueMs = status(walnut).getSwitchAtMs();
+            assertThat(Duration.ofMillis(dueMs - System.currentTimeMillis()))
+                    .isBetween(Duration.ofHours(23), Duration.ofHours(24));
+        }
+        try (Node _ = start();
+                Walnut walnut = connect()) {
+            assertThat(status(walnut).getSwitchAtMs()).isEqualTo(dueMs);
+            assertThatThrownBy(() -> postpone(walnut, Duration.ofDays(366))).hasMessageContaining("365d");
+            dueMs = postpone(walnut, Duration.ofDays(7)).getPostponedUntilMs();
+        }
+        try (Node _ = start(Map.of("WALNUT_UPGRADE_FINALIZE_AFTER", "1s"));
+                Walnut walnut = connect()) {
+            assertThat(status(walnut).getSwitchAtMs()).isEqualTo(dueMs);
+            assertThat(status(walnut).getStateVersion()).isEqualTo(2);
+
+            var _ = postpone(walnut, Duration.ofMillis(200));
+
+            await("the switch", () -> status(walnut).getStateVersion() == StateVersion.latest());
+            assertThat(values(walnut)).hasSize(19);
+            assertThatThrownBy(() -> postpone(walnut, Duration.ofDays(1))).hasMessageContaining("already switched");
+        }
+    }
+
+    @Test
+    void indexFilesSwitchTheStateNoFurtherThanTheyNeedAndAnOperatorFinalizesTheUpgrade() throws Exception {
+        try (Node _ = start(Map.of("WALNUT_INDEX_HEAP_BATCHES", "10"));
+                Walnut walnut = connect()) {
+            await("version 2", () -> status(walnut).getStateVersion() == 2);
+            for (int i = 0; i < 40; i++) {
+                var _ = walnut.append("prices", Record.of(new byte[1]));
+            }
+            await("version 3", () -> status(walnut).getStateVersion() == 3);
+
+            UpgradeStatus after = walnut.admin()
+                    .call(UpgradeServiceGrpc.getFinalizeUpgradeMethod(), FinalizeUpgradeRequest.getDefaultInstance());
+
+            assertThat(after.getStateVersion()).isEqualTo(StateVersion.latest());
+            assertThat(values(walnut)).hasSize(59);
+        }
+    }
+
+    private static UpgradeStatus status(Walnut walnut) {
+        return walnut.admin()
+                .call(UpgradeServiceGrpc.getGetUpgradeStatusMethod(), GetUpgradeStatusRequest.getDefaultInstance());
+    }
+
+    private static UpgradeStatus postpone(Walnut walnut, Duration time) {
+        return walnut.admin()
+                .call(
+                        UpgradeServiceGrpc.getPostponeUpgradeMethod(),
+                        PostponeUpgradeRequest.newBuilder()
+                                .setDurationMs(time.toMillis())
+                                .build());
+    }
+
+    private Walnut connect() {
+        return Walnut.connect("127.0.0.1:" + ports.get(1));
+    }
+
     private Node start() throws Exception {
+        return start(Map.of());
+    }
+
+    private Node start(Map<String, String> environment) throws Exception {
         Map<String, String> settings = Map.of(
                 "node.id",
                 "n1",
@@ -90,7 +172,7 @@ class UpgradeTest {
                 "16MiB",
                 "snapshot.every",
                 "1s");
-        return Node.start(NodeConfig.load(null, Map.of(), settings), failure -> {
+        return Node.start(NodeConfig.load(null, environment, settings), failure -> {
             throw new AssertionError(failure);
         });
     }

@@ -9,7 +9,6 @@ import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
-import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,14 +62,9 @@ class ClusterIndexTest {
     }
 
     @Test
-    void filesAreUsedWhenFirstNeededAndSurviveRestartsAndTransfers() throws Exception {
+    void filesSurviveRestartsAndTransfers() throws Exception {
         try (StorageCluster cluster = started()) {
-            fill(cluster, 0, 4 * HEAP_BATCHES - 1);
-            cluster.snapshot();
-            assertThat(index(cluster, 1).version()).isLessThan(StateVersion.INDEX_FILES);
-            assertThat(cluster.group(1).resolve(LogsState.DIRECTORY)).doesNotExist();
-
-            fill(cluster, 4 * HEAP_BATCHES - 1, 150);
+            fill(cluster, 0, 150);
             awaitFiles(cluster);
             cluster.snapshot();
             fill(cluster, 150, 170);

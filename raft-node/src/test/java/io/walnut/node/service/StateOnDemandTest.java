@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.wal.logs.Command;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
@@ -45,6 +47,7 @@ class StateOnDemandTest {
                 .filter(member -> member.group.isReadyLeader())
                 .findAny()
                 .orElseThrow();
+        first.leader.submit(new Command.Upgrade(2)).join(); // as release 0.2.0 has left it
         int other = (members.indexOf(first) + 1) % 3;
         RaftOptions follower = options.get(other);
 
@@ -74,8 +77,23 @@ class StateOnDemandTest {
         old.set(false);
         LoopbackCluster.await(
                 "the follower is upgraded",
-                () -> first.group.followers().values().stream().allMatch(fields -> fields.stateVersion() == 3));
+                () -> first.group.followers().values().stream().allMatch(fields -> fields.stateVersion() > 2));
         first.leader.requireStateVersion(3);
         assertThat(first.replica.stateVersion()).isEqualTo(3);
+        assertThatThrownBy(() -> first.leader.requireStateVersion(4)).hasMessageContaining("walnut upgrade finalize");
+
+        old.set(true);
+        LoopbackCluster.await(
+                "the follower is rolled back",
+                () -> first.group.followers().values().stream().anyMatch(fields -> fields.stateVersion() == 2));
+        for (int i = 0; i < 20; i++) {
+            var _ = first.leader.create("log" + i, Map.of(), false).join();
+        }
+        assertThat(members.getLast().group.logs().size())
+                .as("it gets no entries")
+                .isZero();
+        old.set(false);
+        LoopbackCluster.await(
+                "it catches up", () -> members.getLast().group.logs().size() == 20);
     }
 }

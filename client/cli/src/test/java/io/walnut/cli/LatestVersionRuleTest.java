@@ -1,0 +1,36 @@
+package io.walnut.cli;
+
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.core.importer.Location;
+import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchRule;
+import io.walnut.wal.logs.StateVersion;
+
+/** Is in this module because it has the engine, the node and the Kafka port on its class path. */
+@AnalyzeClasses(
+        packages = {"io.walnut.cli", "io.walnut.node", "io.walnut.wal.logs", "io.walnut.wal.store"},
+        importOptions = {ImportOption.DoNotIncludeTests.class, LatestVersionRuleTest.NoTestJars.class})
+class LatestVersionRuleTest {
+    static final class NoTestJars implements ImportOption {
+        @Override
+        public boolean includes(Location location) {
+            return !location.contains("-tests.jar");
+        }
+    }
+
+    private static final String REPORT_IT = "StateVersion|MemberHealth|ClusterOperations|PeerVersions|UpgradeCommand";
+    private static final String SWITCH_TO_IT = "SupportedVersions|UpgradeFinalizer";
+    private static final String REFUSE_LATER_ONES =
+            "LogIndex|UnsupportedCommandException|VoteStore|WalRaftLog|StandbyLog|BackupEntries";
+
+    @ArchTest
+    static final ArchRule noFeatureDependsOnTheLatestVersion = noClasses()
+            .that()
+            .haveNameNotMatching(".*\\.(" + String.join("|", REPORT_IT, SWITCH_TO_IT, REFUSE_LATER_ONES) + ")(\\$.*)?")
+            .should()
+            .callMethod(StateVersion.class, "latest")
+            .because("the feature would stop working during the next upgrade; give it a constant in StateVersion");
+}

@@ -1,0 +1,58 @@
+package io.walnut.node.service;
+
+import static io.walnut.node.raft.LoopbackCluster.await;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftOptions;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.StateVersion;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class StateVersionsTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void aNewClusterStartsInTheLatestVersionAlthoughAMemberHasNeverRun() throws Exception {
+        List<RaftOptions> options = ServedMember.options(directory, 3);
+        try (var first = new ServedMember(options.get(0));
+                var second = new ServedMember(options.get(1))) {
+            await("a leader", () -> first.group.isReadyLeader() || second.group.isReadyLeader());
+            ServedMember leading = first.group.isReadyLeader() ? first : second;
+
+            var _ = leading.leader.create("log", Map.of(), false).join();
+
+            assertThat(leading.replica.stateVersion()).isEqualTo(StateVersion.latest());
+            for (RaftOptions member : options.subList(0, 2)) {
+                assertThat(member.groupDirectory().resolve("votes"))
+                        .content(StandardCharsets.ISO_8859_1)
+                        .as("a format that older releases refuse")
+                        .contains("WVT2");
+            }
+        }
+    }
+
+    @Test
+    void aMemberStopsAtAnEntryOfALaterRelease() throws Exception {
+        var failure = new CompletableFuture<Throwable>();
+        try (RaftGroupNode member =
+                RaftGroupNode.start(ServedMember.options(directory, 1).getFirst(), failure::complete)) {
+            await("a leader", member::isReadyLeader);
+
+            var _ = member.writes().submit(new Command.Upgrade(StateVersion.latest() + 1L).encode());
+            var _ = member.writes().submit(new Command.Create(1, "after").encode());
+
+            assertThat(failure.get(30, TimeUnit.SECONDS)).hasMessageContaining("needs a release later than");
+            await("the member has stopped", () -> !member.division().getInfo().isAlive());
+            assertThat(member.logs().describe("after")).isEmpty();
+        }
+    }
+}
