@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
 /** {@code walnut takeover}: makes the directory of a stopped standby the first member of a new cluster. */
@@ -46,6 +47,11 @@ public final class TakeoverCommand implements Callable<Integer> {
 
     @Mixin
     ConfigCommand.Sources sources;
+
+    @Option(
+            names = "--allow-damage",
+            description = "Take over even if some records cannot be repaired, and keep all files of the standby.")
+    boolean allowDamage;
 
     @Mixin
     OutputOption form;
@@ -79,9 +85,18 @@ public final class TakeoverCommand implements Callable<Integer> {
         try (DataDirectory data = DataDirectory.open(config.dataDir())) {
             Path file = data.path().resolve(CONFIG_FILE);
             Takeover takeover = new Takeover(Node.options(config, data.raft()), file, new TakeoverConfig(standby));
+            if (allowDamage) {
+                takeover.allowDamage();
+            }
             for (Promotion.Step step : takeover.steps()) {
                 step.run();
             }
+            takeover.keptFiles()
+                    .ifPresent(kept -> spec.commandLine()
+                            .getErr()
+                            .println(Printable.of(
+                                    "walnut: the standby had files that may hold records which the new cluster lacks; they stay in "
+                                            + kept + " until you delete them")));
             print(standby, takeover.outcome(), file);
         }
     }

@@ -22,12 +22,16 @@ import io.walnut.node.raft.bootstrap.Takeover;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Wal;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.io.UncheckedIOException;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +44,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Takeovers that are interrupted, repeated or mistaken. Each test gets a copy of one standby's directory. */
 @Tag("full")
@@ -66,6 +71,10 @@ class TakeoverTest {
                 Node _ = start(null, keys(1, original.resolve("standby")));
                 Walnut walnut = Walnut.connect(endpoint(0))) {
             new ClusterMembers(walnut).addStandby(ClusterMembers.Node.parse(peer(1)));
+            walnut.createLog("filler");
+            for (int i = 0; i < 100; i++) {
+                walnut.append("filler", Record.of(new byte[1]));
+            }
             for (String value : RECORDS) {
                 long offset = walnut.append("orders", Record.of(value.getBytes(UTF_8)))
                         .firstOffset();
@@ -74,6 +83,7 @@ class TakeoverTest {
                         "the standby has the record",
                         () -> walnut.status(endpoint(1)).appliedIndex() >= committed);
                 if (offset == 0) {
+                    LoopbackCluster.await("the standby has an index file", () -> hasIndexFile());
                     run(0, List.of("cluster", "snapshot", "--endpoints", endpoint(0)));
                 }
             }
@@ -108,7 +118,7 @@ class TakeoverTest {
 
         String report = takeOver(0, keys(1, data));
 
-        assertThat(report).contains("up to index " + first.outcome().mark().index(), "with 1 log.");
+        assertThat(report).contains("up to index " + first.outcome().mark().index(), "with 2 logs.");
         assertThat(report.contains(first.outcome().group().toString()))
                 .as("the first attempt counts")
                 .isEqualTo(refusal != null);
@@ -160,6 +170,113 @@ class TakeoverTest {
         assertThat(takeOver(7, keys(1, data))).contains("still a standby");
         assertThat(data.resolve("raft").toFile().list())
                 .containsExactly(options().groupId().toString());
+    }
+
+    @Test
+    void aDamagedIndexFileIsRepairedFromItsCopy() throws Exception {
+        flipBitIn(".*\\.batches");
+
+        takeOver(0, keys(1, data));
+
+        try (Node _ = start(written(), Map.of());
+                Walnut walnut = Walnut.connect(endpoint(1));
+                LogReader reader = walnut.read("filler", 0)) {
+            assertThat(reader.iterator()).toIterable().hasSize(100);
+        }
+    }
+
+    @Test
+    void aDamagedImageIsRepairedFromTheSpare() throws Exception {
+        Path image = files("snapshots/.*/image").getLast();
+        Path spare = Files.createDirectories(options().groupDirectory().resolve("spare"));
+        DurableFiles.replaceWithCopy(spare.resolve(image.getName(image.getNameCount() - 2)), image);
+        flipBitIn("snapshots/.*/image");
+        DurableFiles.deleteTree(options().groupDirectory().resolve("wal"));
+
+        takeOver(0, keys(1, data));
+
+        assertThat(recordsOfTheNewCluster()).containsExactly(RECORDS.getFirst());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "dropped/0-999-%d.seg", "wal/%020d.seg.quarantined"})
+    void aDamagedEntryOfTheSnapshotIsRepairedFromAnyCopy(String setAside) throws Exception {
+        Path group = options().groupDirectory();
+        if (!setAside.isEmpty()) {
+            Files.createDirectories(group.resolve("dropped"));
+            int number = 900;
+            for (Path segment : files("snapshots/.*\\.seg")) {
+                Files.copy(segment, group.resolve(setAside.formatted(number++)));
+            }
+            damageFirstRecordIn("wal/.*\\.seg");
+        }
+        damageFirstRecordIn("snapshots/.*\\.seg");
+
+        String report = takeOver(0, keys(1, data));
+
+        assertThat(recordsOfTheNewCluster()).isEqualTo(RECORDS);
+        assertThat(report.contains("damaged-standby")).isEqualTo(!setAside.isEmpty());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"entry", "the index file"})
+    void damageWithoutACopyNeedsConsentAndKeepsAllFiles(String what) throws Exception {
+        if (what.equals("entry")) {
+            damageFirstRecordIn(".*\\.seg");
+        } else {
+            flipBitIn(".*\\.batches.*");
+        }
+        int snapshotFiles = files("snapshots/.*/.*").size();
+
+        assertThat(takeOver(7, keys(1, data))).contains(what, "--allow-damage", "still a standby");
+        takeOver(0, keys(1, data), "--allow-damage");
+
+        assertThat(files("damaged-standby/snapshots/.*/.*")).hasSize(snapshotFiles);
+        try (Node _ = start(written(), Map.of());
+                Walnut walnut = Walnut.connect(endpoint(1));
+                LogReader reader = walnut.read("orders", 1)) {
+            assertThat(reader.iterator()).toIterable().hasSize(2);
+        }
+    }
+
+    /** Returns the files whose paths in the directory of a group match. */
+    private List<Path> files(String pattern) throws IOException {
+        try (Stream<Path> files = Files.walk(data)) {
+            List<Path> found = files.filter(
+                            file -> data.relativize(file).toString().matches("raft/[^/]+/" + pattern))
+                    .sorted(Comparator.comparing((Path file) -> file.toString().length())
+                            .thenComparing(Path::toString))
+                    .toList();
+            assertThat(found).as(pattern).isNotEmpty();
+            return found;
+        }
+    }
+
+    private void flipBitIn(String pattern) throws IOException {
+        for (Path file : files(pattern)) {
+            byte[] bytes = Files.readAllBytes(file);
+            bytes[50] ^= 1;
+            Files.write(file, bytes);
+        }
+    }
+
+    private void damageFirstRecordIn(String pattern) throws IOException {
+        for (Path file : files(pattern)) {
+            String content = Files.readString(file, StandardCharsets.ISO_8859_1);
+            Files.writeString(file, content.replace("in the", "IN THE"), StandardCharsets.ISO_8859_1);
+        }
+    }
+
+    private static boolean hasIndexFile() {
+        try (InputStream in = URI.create("http://127.0.0.1:" + PORTS.get(5) + "/metrics")
+                .toURL()
+                .openStream()) {
+            return new String(in.readAllBytes(), UTF_8)
+                    .lines()
+                    .anyMatch(line -> line.matches("walnut_index_files\\b.* 1.0"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     @Test
@@ -221,6 +338,7 @@ class TakeoverTest {
         keys.put("client.port", "" + PORTS.get(3 * n));
         keys.put("peer.port", "" + PORTS.get(3 * n + 1));
         keys.put("http.port", "" + PORTS.get(3 * n + 2));
+        keys.put("index.heap-batches", "100");
         keys.put("wal.segment-size", "16MiB");
         return keys;
     }
@@ -231,8 +349,9 @@ class TakeoverTest {
         });
     }
 
-    private static String takeOver(int exitCode, Map<String, String> keys) {
+    private static String takeOver(int exitCode, Map<String, String> keys, String... more) {
         List<String> arguments = new ArrayList<>(List.of("takeover"));
+        arguments.addAll(List.of(more));
         keys.forEach((key, value) -> arguments.addAll(List.of("--set", key + "=" + value)));
         return run(exitCode, arguments);
     }

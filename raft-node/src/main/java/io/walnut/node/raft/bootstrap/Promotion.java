@@ -2,6 +2,7 @@ package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.HistoryId;
+import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
@@ -114,11 +115,11 @@ public final class Promotion {
 
     /** Applies the whole log: what is on the disk of a group's only member is committed. */
     private static void snapshot(Path group, RaftOptions to) throws IOException {
-        SnapshotStore snapshots = new SnapshotStore(group);
-        snapshots.open();
+        SnapshotStore snapshots = OfflineRepair.openSnapshots(group);
         try (LogsState state = new LogsState(group, to.snapshots().heapBatches());
                 Wal wal = Wal.open(group.resolve("wal"), to.wal())) {
             Optional<SnapshotImage> latest = snapshots.loadLatest(state);
+            List<String> _ = OfflineRepair.repairIndex(state); // lost files stay, and the node reports them
             long last = wal.endLsn() - 1;
             for (long lsn = latest.map(SnapshotImage::index).orElse(-1L) + 1; lsn < last; lsn++) {
                 Optional<ByteBuffer> command = EntryBytes.command(wal.read(lsn).payload());

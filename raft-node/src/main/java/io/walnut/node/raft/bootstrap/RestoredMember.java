@@ -1,6 +1,7 @@
 package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.raft.RaftOptions;
+import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
@@ -19,6 +20,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.stream.Gatherers;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
@@ -67,6 +69,16 @@ public final class RestoredMember implements AutoCloseable {
     /** Returns the named logs as of {@link #index}. */
     LogIndex logs() {
         return state.index();
+    }
+
+    /** See {@link OfflineRepair#repairIndex}. */
+    List<String> repairIndex() throws IOException {
+        return OfflineRepair.repairIndex(state);
+    }
+
+    /** See {@link OfflineRepair#repairEntries}. */
+    OptionalLong repairEntries(Wal oldWal, Path oldGroup) throws IOException {
+        return new OfflineRepair(wal, oldWal, oldGroup).repairEntries(state);
     }
 
     /** Appends and applies the next entry. */

@@ -3,10 +3,13 @@ package io.walnut.node.raft.bootstrap;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.StoredMembers;
+import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotStore;
+import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.storage.SnapshotFit;
+import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
@@ -16,22 +19,36 @@ import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.apache.ratis.statemachine.SnapshotInfo;
 
 /** The latest snapshot of a stopped standby, and the entries that follow it. Not thread-safe. */
 final class StandbyLog implements AutoCloseable {
+    /** Is named like the other directories that only an operator deletes. */
+    static final String KEPT = "damaged-standby";
+
+    /** These may have entries that the log lacks, such as those after a damaged one. */
+    private static final Pattern SET_ASIDE = Pattern.compile("(damaged-|dropped).*|.*\\.(quarantined|report)");
+
     private final String nodeId;
+    private final Path group;
     private final SnapshotStore snapshots;
     private final Wal wal;
 
     /** Recovers from a crash as a start of the node would. */
     StandbyLog(RaftOptions standby) throws IOException {
         this.nodeId = standby.nodeId();
-        this.snapshots = new SnapshotStore(standby.groupDirectory());
-        snapshots.open();
-        this.wal = Wal.open(standby.groupDirectory().resolve("wal"), standby.wal());
+        this.group = standby.groupDirectory();
+        this.snapshots = OfflineRepair.openSnapshots(group);
+        this.wal = Wal.open(group.resolve("wal"), standby.wal());
     }
 
     private long snapshotIndex() {
@@ -66,17 +83,54 @@ final class StandbyLog implements AutoCloseable {
         return snapshots.configuration().flatMap(entry -> StoredMembers.find(entry, nodeId));
     }
 
-    /** Links the snapshot, and copies the later entries. */
-    void copyTo(RestoredMember member) throws IOException {
+    /**
+     * Links the snapshot, copies the later entries, and verifies and repairs the result. Files that may have more than the result are
+     * linked into {@link #KEPT}, so the standby's directory may be deleted afterwards.
+     *
+     * @param target the group directory of the member
+     */
+    void copyTo(RestoredMember member, Path target, boolean allowDamage) throws IOException {
+        link(group.resolve(LogsState.DIRECTORY), target.resolve(LogsState.DIRECTORY), _ -> true); // has the copies
         SnapshotInfo snapshot = snapshots.getLatestSnapshot();
         if (snapshot != null) {
             member.load(Objects.requireNonNull(
                     snapshot.getFiles().getFirst().getPath().getParent()));
         }
+        List<String> lostFiles = member.repairIndex();
+        if (!lostFiles.isEmpty() && !allowDamage) {
+            throw noCopy("the index file " + lostFiles.getFirst());
+        }
         for (long last = lastIndex(); member.index() < last; ) {
             WalRecord entry = wal.read(member.index() + 1);
             requireReplayable(entry);
             member.add(entry);
+        }
+        // Only an intact index can tell which entries are needed.
+        OptionalLong lostEntry = lostFiles.isEmpty() ? member.repairEntries(wal, group) : OptionalLong.empty();
+        if (lostEntry.isPresent() && !allowDamage) {
+            throw noCopy("entry " + lostEntry.getAsLong());
+        }
+        boolean damaged = !lostFiles.isEmpty() || lostEntry.isPresent();
+        link(group, target.resolve(KEPT), damaged ? _ -> true : SET_ASIDE.asMatchPredicate());
+    }
+
+    private static WalCorruptException noCopy(String what) {
+        return new WalCorruptException(
+                what + " is damaged, and this node has no good copy (--allow-damage takes over without its records)");
+    }
+
+    /** Links the files below a directory whose relative paths are wanted. */
+    private static void link(Path from, Path to, Predicate<String> wanted) throws IOException {
+        if (!Files.isDirectory(from)) {
+            return;
+        }
+        try (Stream<Path> paths = Files.walk(from)) {
+            for (Path path : paths.map(from::relativize).toList()) {
+                if (wanted.test(path.toString()) && Files.isRegularFile(from.resolve(path))) {
+                    Files.createDirectories(to.resolve(path).getParent());
+                    Path _ = DurableFiles.link(from.resolve(path), to.resolve(path));
+                }
+            }
         }
     }
 

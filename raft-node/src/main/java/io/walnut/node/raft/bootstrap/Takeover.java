@@ -22,8 +22,8 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns a stopped standby into the only member of a new cluster. The new group is built beside the old one, from hard links, and one
- * rename decides the takeover:
+ * Turns a stopped standby into the only member of a new cluster. The new group is built beside the old one, from hard links, and is
+ * verified. One rename then decides the takeover:
  *
  * <pre>
  *   raft/ holds                  a node                  another takeover
@@ -63,6 +63,7 @@ public final class Takeover {
     private final Configurer configurer;
     private final Path raft;
     private final Path scratch;
+    private boolean allowDamage;
     private @Nullable Outcome outcome;
 
     /** @param configFile where to put the configuration of the new cluster's member */
@@ -72,6 +73,17 @@ public final class Takeover {
         this.configurer = configurer;
         this.raft = standby.directory();
         this.scratch = raft.resolve(SCRATCH);
+    }
+
+    /** Lets the takeover succeed although some records of the snapshot cannot be repaired. */
+    public void allowDamage() {
+        allowDamage = true;
+    }
+
+    /** Returns the directory with the standby's files that may have more than the new cluster. Available after the last step. */
+    public Optional<Path> keptFiles() {
+        return Optional.of(raft.resolve(outcome().group.toString(), StandbyLog.KEPT))
+                .filter(Files::exists);
     }
 
     /** Returns what to do, in order. After an earlier takeover, complete or not, the steps do only what is left. */
@@ -136,7 +148,7 @@ public final class Takeover {
         Path directory = first.options.groupDirectory();
         TakeoverMark mark;
         try (RestoredMember member = new RestoredMember(first.options)) {
-            log.copyTo(member);
+            log.copyTo(member, directory, allowDamage);
             List<Pack> packs = member.neededPacks();
             mark = new TakeoverMark(
                     standby.groupId(),

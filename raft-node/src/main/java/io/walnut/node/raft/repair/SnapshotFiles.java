@@ -89,6 +89,9 @@ final class SnapshotFiles {
     boolean keepSpare() throws IOException {
         List<Path> all = list(snapshots);
         if (all.size() != 1) {
+            if (Files.exists(spare) && (all.isEmpty() || !areGood())) {
+                return all.isEmpty(); // the copy may be the last good image
+            }
             DurableFiles.deleteTree(spare);
             copied = null;
             return true;

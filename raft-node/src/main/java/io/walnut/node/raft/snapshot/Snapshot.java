@@ -8,10 +8,8 @@ import io.walnut.wal.Wal;
 import io.walnut.wal.tool.SegmentFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -149,15 +147,6 @@ record Snapshot(Path directory, SnapshotImage image, SnapshotInfo info, long cos
     }
 
     private Path link(String name, Path target) throws IOException {
-        return link(directory.resolve(name), target.resolve(name));
-    }
-
-    /** Copies the file if the file system has no hard links, as the WAL does. */
-    static Path link(Path file, Path link) throws IOException {
-        try {
-            return Files.createLink(link, file);
-        } catch (UnsupportedOperationException | FileSystemException e) {
-            return Files.copy(file, link, StandardCopyOption.COPY_ATTRIBUTES);
-        }
+        return DurableFiles.link(directory.resolve(name), target.resolve(name));
     }
 }

@@ -205,7 +205,7 @@ public final class SnapshotReceiver {
         if (!Files.exists(target)) {
             Path links = Files.createDirectory(directory.resolve(done.id.toString()));
             for (SnapshotFile file : done.files) {
-                Path _ = Snapshot.link(finished(file), links.resolve(file.name()));
+                Path _ = DurableFiles.link(finished(file), links.resolve(file.name()));
             }
             SnapshotImage.readHeader(links.resolve(SnapshotImage.FILE_NAME)).requireCoveredIn(links);
             DurableFiles.syncDirectory(links);

@@ -90,7 +90,7 @@ public final class SnapshotSend implements Iterable<InstallSnapshotRequestProto>
         if (!Files.isDirectory(parent)) {
             Files.createDirectories(parent);
         }
-        long bytes = Files.size(Snapshot.link(file, link));
+        long bytes = Files.size(DurableFiles.link(file, link));
         Path name = Path.of(RaftStorageDirectory.STATE_MACHINE_DIR_NAME).resolve(relative);
         files.add(new Linked(name.toString(), link, bytes));
         totalBytes += bytes;

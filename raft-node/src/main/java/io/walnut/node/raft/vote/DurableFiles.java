@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -74,6 +75,15 @@ public final class DurableFiles {
             try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
                 channel.force(true);
             }
+        }
+    }
+
+    /** Links a file, or copies it if the file system has no hard links, as the WAL does. Not durable on return. */
+    public static Path link(Path file, Path link) throws IOException {
+        try {
+            return Files.createLink(link, file);
+        } catch (UnsupportedOperationException | FileSystemException e) {
+            return Files.copy(file, link, StandardCopyOption.COPY_ATTRIBUTES);
         }
     }
 
