@@ -41,6 +41,9 @@ final class CompactionRule {
     private final Map<Long, List<Version>> byOffset = new HashMap<>();
     private final Map<Long, NavigableMap<Long, List<Version>>> byKey = new HashMap<>();
 
+    /** By the time of their return. */
+    private final NavigableMap<Long, Operation> compactions = new TreeMap<>();
+
     CompactionRule(Rules rules, List<Operation> log) {
         this.rules = rules;
         this.log = log;
@@ -56,7 +59,6 @@ final class CompactionRule {
                         append ->
                                 append.call().outcome() == Outcome.INFO && !byOffset.containsKey(append.get(EXPECTED)))
                 .forEach(append -> place(append, append.get(EXPECTED)));
-        NavigableMap<Long, Operation> compactions = new TreeMap<>(); // by the time of their return
         Rules.where(log, call -> call.is(Action.COMPACT) && call.call().ok())
                 .forEach(call -> compactions.put(call.call().returned(), call));
         List<Read> reads = log.stream()
@@ -161,11 +163,14 @@ final class CompactionRule {
                             append,
                             compaction,
                             read));
-            long ageMs = (compaction.call().invoked() - version.append.call().returned()) / 1_000_000;
             if (version.append.has(DELETES)
                     && version.append.call().ok()
                     && rules.clocksWereRight()
-                    && ageMs > keepDeletesMs + Rules.CLOCK_ERROR_MS) {
+                    && longBefore(compaction)
+                            .flatMap(this::longBefore)
+                            .filter(first -> version.append.call().returned()
+                                    < first.call().invoked())
+                            .isPresent()) {
                 rules.report(
                         Anomaly.KEPT_TOO_LONG,
                         offset,
@@ -175,6 +180,15 @@ final class CompactionRule {
                         read);
             }
         }
+    }
+
+    /**
+     * Returns the last compaction that ended more than the time of a delete before another one began. That time starts at a compaction,
+     * and may start again at others until it has passed once.
+     */
+    private Optional<Operation> longBefore(Operation compaction) {
+        long beforeNanos = compaction.call().invoked() - (keepDeletesMs + Rules.CLOCK_ERROR_MS) * 1_000_000;
+        return Optional.ofNullable(compactions.lowerEntry(beforeNanos)).map(Map.Entry::getValue);
     }
 
     private void compareNodes(List<Read> reads, BitSet gone) {

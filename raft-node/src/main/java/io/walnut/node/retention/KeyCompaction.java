@@ -4,7 +4,10 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
@@ -12,7 +15,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -27,15 +30,14 @@ import org.slf4j.LoggerFactory;
  * If the disk has no space for that either, it works in rounds, each for as many keys as fit, and reads the log once per round.
  *
  * <p>Records are removed in the order of their offsets, one command after the other, so a delete never goes before the records that it
- * hides, wherever a compaction stops. A record that is superseded stays superseded, so it does no harm if two leaders compact the same
- * log. For one thread.
+ * hides, wherever a compaction stops. Each command also carries the {@link DeleteHolds} that the removals so far
+ * require. For one thread.
  *
  * <p>A key in memory takes about 140 bytes plus its length, and the keys may fill a sixteenth of the heap. The sort on the disk takes
  * up to 49 bytes for each record of the log, and may use half of the free space.
  */
 final class KeyCompaction {
     private static final Logger LOG = LoggerFactory.getLogger(KeyCompaction.class);
-    private static final long DEFAULT_KEEP_DELETES_MS = Duration.ofHours(24).toMillis();
 
     private static final int KEY_OVERHEAD_BYTES = 136;
 
@@ -54,8 +56,9 @@ final class KeyCompaction {
     private final Bounds bounds;
     private final long logId;
     private final long nowMs;
-    private final long keepDeletesMs;
-    private final long lagMs;
+    private final InstantSource clock;
+    private final LogPolicy policy;
+    private final Map<Long, DeleteHolds> unstored;
 
     private final Map<ByteBuffer, Long> newest = new HashMap<>();
     private long keyBytes;
@@ -64,23 +67,44 @@ final class KeyCompaction {
 
     private Compaction before = Compaction.NONE;
 
-    /** @param apply returns when the command has been applied, or throws an exception */
-    KeyCompaction(PageReader pages, Consumer<Command> apply, Bounds bounds, long logId, long nowMs) {
+    /** The holds that the state must have, unless another leader has compacted the log meanwhile. */
+    private DeleteHolds stored = DeleteHolds.NONE;
+
+    /** The offset up to which the current round cleans the log. */
+    private long roundEnd;
+
+    /** The latest time until which a reader could take a value for valid that this round has removed. */
+    private long staleUntilMs;
+
+    /**
+     * @param apply returns when the command has been applied, or throws an exception
+     * @param unstored the holds of each log, while the state's version cannot store them
+     */
+    KeyCompaction(
+            PageReader pages,
+            Consumer<Command> apply,
+            Bounds bounds,
+            long logId,
+            InstantSource clock,
+            Map<Long, DeleteHolds> unstored) {
         this.pages = pages;
         this.scan = new RecordScan(pages, logId);
         this.apply = apply;
         this.bounds = bounds;
         this.logId = logId;
-        this.nowMs = nowMs;
-        this.keepDeletesMs = pages.index().policy(logId).keepDeletesMs();
-        this.lagMs = pages.index().policy(logId).minCompactionLagMs();
+        this.nowMs = clock.millis();
+        this.clock = clock;
+        this.policy = pages.index().policy(logId);
+        this.unstored = unstored;
     }
 
-    /** Compacts the log up to {@link LogIndex#compactableEnd}. */
-    void run() throws IOException {
+    /** Compacts the log up to {@link LogIndex#scheduledCompactionEnd}, or else up to {@link LogIndex#compactableEnd}. */
+    void run(boolean scheduled) throws IOException {
         long end;
         try {
-            end = pages.index().compactableEnd(logId, nowMs);
+            end = scheduled
+                    ? pages.index().scheduledCompactionEnd(logId, nowMs)
+                    : pages.index().compactableEnd(logId, nowMs);
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
@@ -88,7 +112,10 @@ final class KeyCompaction {
         if (span == null) {
             return;
         }
-        before = span.compaction();
+        stored = span.compaction().holds();
+        DeleteHolds known = stored.isEmpty() ? unstored.getOrDefault(logId, stored) : stored;
+        // A hold can be too long because the setting was lowered, or because a clock was ahead.
+        before = span.compaction().withHolds(known.remaining(nowMs, keptUntilMs(nowMs)));
 
         long records =
                 end - span.log().startOffset() - before.removed().within(0, end).offsets();
@@ -149,8 +176,10 @@ final class KeyCompaction {
     /** Removes the superseded and expired records below an offset, which leaves the log clean up to there. */
     private void remove(long clean, Superseded superseded) throws IOException {
         expiresMs = Compaction.NEVER;
+        roundEnd = clean;
         long _ = scan.visit(0, clean, (offset, record, appendedMs) -> judge(offset, record, appendedMs, superseded));
-        before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs);
+        before = new Compaction(OffsetRanges.NONE, clean, nowMs, expiresMs, holds());
+        staleUntilMs = 0;
         submit();
     }
 
@@ -169,31 +198,64 @@ final class KeyCompaction {
     private boolean judge(long offset, BatchView record, long appendedMs, Superseded superseded) throws IOException {
         long endsMs = Compaction.NEVER;
         if (record.deletes()) {
-            // Until the lag has passed, readers still get the value that the delete hides.
-            endsMs = Compaction.after(
-                    Compaction.after(appendedMs, lagMs), keepDeletesMs == 0 ? DEFAULT_KEEP_DELETES_MS : keepDeletesMs);
+            endsMs = keptUntilMs(Compaction.after(appendedMs, policy.minCompactionLagMs()));
         } else if (record.timeToLiveMs() != BatchWriter.FOR_EVER) {
             endsMs = Compaction.after(record.timeMs(appendedMs), record.timeToLiveMs());
         }
         ByteBuffer key = record.key();
-        if (scan.skippedRecords() && key != null) { // those records stay, and so does whatever may hide them
-            endsMs = Compaction.NEVER;
+        if (key != null && superseded.test(offset, key)) {
+            // The successor now hides this value, and also the values that this record was held for.
+            staleUntilMs = Math.max(
+                    staleUntilMs,
+                    Math.max(record.deletes() ? 0 : endsMs, before.holds().untilMs(offset)));
+            endsMs = nowMs;
+        } else if (key != null && endsMs != Compaction.NEVER) {
+            endsMs = Math.max(endsMs, heldUntilMs(offset));
         }
-        if (endsMs <= nowMs || (key != null && superseded.test(offset, key))) {
-            if (dead.add(offset, offset + 1).size() == bounds.ranges) {
-                submit();
-            }
-        } else {
+        if (endsMs > nowMs) {
             expiresMs = Math.min(expiresMs, endsMs);
+        } else if (dead.add(offset, offset + 1).size() == bounds.ranges) {
+            submit();
         }
         return true;
     }
 
-    private void submit() {
+    /** Returns the time until which the newest record of a key must stay, even if it is a delete or has expired. */
+    private long heldUntilMs(long offset) {
+        if (scan.skippedRecords()) {
+            return Compaction.NEVER; // those records stay, and so does whatever may hide them
+        }
+        long byThisRound = offset < before.cleanOffset() ? 0 : Math.min(staleUntilMs, keptUntilMs(nowMs));
+        return Math.max(byThisRound, before.holds().untilMs(offset));
+    }
+
+    /** Returns the holds for the next command. Readers get the removed values until then, which may be long after the compaction began. */
+    private DeleteHolds holds() {
+        long untilMs = Math.min(staleUntilMs, keptUntilMs(Math.max(nowMs, clock.millis())));
+        return untilMs > nowMs
+                ? before.holds().with(new DeleteHolds.Hold(before.cleanOffset(), roundEnd, untilMs))
+                : before.holds();
+    }
+
+    private long keptUntilMs(long fromMs) {
+        return Compaction.after(fromMs, policy.effectiveKeepDeletesMs());
+    }
+
+    private void submit() throws IOException {
+        if (pages.index()
+                .span(logId, 0, 0)
+                .filter(now -> !now.compaction().holds().equals(stored))
+                .isPresent()) {
+            throw new IOException("another leader has compacted it meanwhile; compact it again");
+        }
+        if (pages.index().version() >= StateVersion.DELETE_HOLDS) {
+            stored = holds();
+            unstored.remove(logId);
+        } else {
+            unstored.put(logId, holds());
+        }
         apply.accept(new Command.Compact(
-                logId,
-                keepDeletesMs,
-                new Compaction(dead.build(), before.cleanOffset(), before.timestampMs(), before.expiresMs())));
+                logId, policy.keepDeletesMs(), before.withRemoved(dead.build()).withHolds(stored)));
         dead = new OffsetRanges.Builder();
     }
 }

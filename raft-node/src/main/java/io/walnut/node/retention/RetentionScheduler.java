@@ -4,12 +4,14 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -59,6 +61,7 @@ public final class RetentionScheduler implements AutoCloseable {
     private final Map<Long, CompletableFuture<?>> waiting = new ConcurrentHashMap<>();
 
     // Used by the thread of compactions.
+    private final Map<Long, DeleteHolds> unstoredHolds = new HashMap<>();
     private long restUntilNanos = System.nanoTime();
     private long waitedNanos;
 
@@ -84,7 +87,7 @@ public final class RetentionScheduler implements AutoCloseable {
         this.clock = clock;
         this.logsPerCommand = Math.min(4096, entryBytes / Command.Retain.DUE_BYTES);
         this.bounds = new KeyCompaction.Bounds(
-                Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES), directory);
+                Runtime.getRuntime().maxMemory() / 16, entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX, directory);
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
@@ -156,8 +159,12 @@ public final class RetentionScheduler implements AutoCloseable {
         long begin = System.nanoTime();
         if (begin - restUntilNanos >= 0) {
             waitedNanos = 0;
-            for (long logId : pages.index().dueToBeCompacted(clock.millis())) {
-                asLeader(() -> compactNow(logId));
+            long nowMs = clock.millis();
+            unstoredHolds
+                    .values()
+                    .removeIf(holds -> holds.remaining(nowMs, Long.MAX_VALUE).isEmpty());
+            for (long logId : pages.index().dueToBeCompacted(nowMs)) {
+                asLeader(() -> compactNow(logId, true));
             }
             long end = System.nanoTime();
             restUntilNanos = end + Math.min(LONGEST_REST.toNanos(), REST * (end - begin - waitedNanos));
@@ -171,16 +178,17 @@ public final class RetentionScheduler implements AutoCloseable {
                 _ -> CompletableFuture.runAsync(
                         () -> {
                             CompletableFuture<?> _ = waiting.remove(logId);
-                            compactNow(logId);
+                            compactNow(logId, false);
                         },
                         compaction));
     }
 
-    private void compactNow(long logId) {
+    private void compactNow(long logId, boolean scheduled) {
         try {
-            new KeyCompaction(pages, this::applyCompaction, bounds, logId, tick()).run();
+            long _ = tick();
+            new KeyCompaction(pages, this::applyCompaction, bounds, logId, clock, unstoredHolds).run(scheduled);
         } catch (IOException e) {
-            throw new UncheckedIOException("cannot read the log with the id " + logId + ": " + e.getMessage(), e);
+            throw new UncheckedIOException("cannot compact the log with the id " + logId + ": " + e.getMessage(), e);
         }
     }
 

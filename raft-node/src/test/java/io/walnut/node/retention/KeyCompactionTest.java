@@ -16,11 +16,15 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.record.BatchView;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -30,10 +34,13 @@ import java.util.concurrent.CancellationException;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compactions and pages of one log, compared with a list of everything that was appended. */
 class KeyCompactionTest {
@@ -43,7 +50,8 @@ class KeyCompactionTest {
     static Path directory;
 
     private static final class Log {
-        final LogIndex index = new LogIndex();
+        final Map<Long, DeleteHolds> unstored = new HashMap<>();
+        LogIndex index = new LogIndex();
         final List<ByteBuffer> commands = new ArrayList<>();
         int entriesRead;
         final PageReader pages = new PageReader(() -> index, lsn -> {
@@ -54,10 +62,16 @@ class KeyCompactionTest {
         final List<Long> times = new ArrayList<>();
         long now = 1_000;
 
+        boolean scheduled;
+
         Log() {
-            apply(new Command.Upgrade(StateVersion.latest()));
+            this("log", StateVersion.latest());
+        }
+
+        Log(String name, int version) {
+            apply(new Command.Upgrade(version));
             apply(new Command.Configure(
-                    0, "log", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, KEEP_DELETES_MS)));
+                    0, name, 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, KEEP_DELETES_MS)));
         }
 
         void apply(Command command) {
@@ -66,7 +80,7 @@ class KeyCompactionTest {
         }
 
         LogInfo info() {
-            return index.describe("log").orElseThrow();
+            return index.describe(1).orElseThrow();
         }
 
         void append(List<Record> batch, int codec) {
@@ -94,12 +108,36 @@ class KeyCompactionTest {
                                 },
                                 bounds,
                                 1,
-                                now)
-                        .run();
+                                () -> Instant.ofEpochMilli(now),
+                                unstored)
+                        .run(scheduled);
                 return true;
             } catch (CancellationException e) {
                 return false;
             }
+        }
+
+        /** Returns the offsets that are left. */
+        List<Long> compactAfter(long pauseMs) throws IOException {
+            now += pauseMs;
+            assertThat(compact(new KeyCompaction.Bounds(1 << 20, 100, directory), 100))
+                    .isTrue();
+            return read(info().startOffset(), 1_000, null);
+        }
+
+        /** Returns the offset of each key's value, for a reader that has got these offsets and respects times to live. */
+        Map<ByteString, Long> table(List<Long> offsets) {
+            Map<ByteString, Long> table = new HashMap<>();
+            for (long offset : offsets) {
+                Record record = records.get((int) offset);
+                long born = record.hasTimeMs() ? record.getTimeMs() : times.get((int) offset);
+                boolean gone =
+                        record.getDelete() || (record.getTimeToLiveMs() > 0 && now - born >= record.getTimeToLiveMs());
+                if (record.hasKey()) {
+                    table.compute(record.getKey(), (_, _) -> gone ? null : offset);
+                }
+            }
+            return table;
         }
 
         boolean superseded(int offset) {
@@ -163,6 +201,10 @@ class KeyCompactionTest {
                 .build();
     }
 
+    private static Record delete(int key) {
+        return keyed(key).toBuilder().clearValue().setDelete(true).build();
+    }
+
     private static Record record(Random random, long now) {
         Record.Builder record = keyed(random.nextInt(12)).toBuilder();
         if (random.nextInt(4) == 0) {
@@ -219,7 +261,11 @@ class KeyCompactionTest {
                             table.put(log.records.get(offset.intValue()).getKey(), offset));
             assertThat(table.values()).noneMatch(offset -> log.superseded(offset.intValue()));
             if (whole) {
-                assertThat(left).isEqualTo(log.survivors());
+                assertThat(left).noneMatch(offset -> log.superseded(offset.intValue()));
+                if (random.nextInt(4) == 0) {
+                    assertThat(log.compactAfter(KEEP_DELETES_MS)).isEqualTo(log.survivors());
+                    left = log.survivors();
+                }
                 assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
             }
             long from = random.nextLong(log.info().startOffset(), log.records.size() + 1L);
@@ -229,6 +275,85 @@ class KeyCompactionTest {
                                     && log.records.get(offset.intValue()).getDelete())
                             .toList());
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {3, 4})
+    void aReaderThatEndsInTimeGetsTheRightTable(int version) throws IOException {
+        for (int seed = 0; seed < 300; seed++) {
+            var random = new Random(seed);
+            Log log = new Log("log", version);
+            log.append(
+                    Stream.generate(() -> record(random, log.now))
+                            .limit(2 + seed % 20)
+                            .toList(),
+                    0);
+            log.now += random.nextInt(200);
+            int pausedAt = random.nextInt(log.records.size());
+            List<Long> got = new ArrayList<>(log.read(0, 1_000, null).subList(0, pausedAt));
+            for (int step = 0; step < 7; step++) {
+                log.compact(
+                        new KeyCompaction.Bounds(
+                                random.nextInt(1, 2_000), random.nextInt(1, 3), directory.resolve("no space")),
+                        random.nextInt(6));
+                log.append(List.of(record(random, log.now)), 0);
+                log.now += KEEP_DELETES_MS / 7;
+            }
+            got.addAll(log.read(pausedAt, 1_000, null));
+            assertThat(log.table(got)).as("seed %d", seed).isEqualTo(log.table(log.survivors()));
+        }
+    }
+
+    @Test
+    void theTimeOfADeleteBeginsWhenItsValueGoesAndSurvivesTheUpgradeAndARestart() throws Exception {
+        Log log = new Log("log", 3);
+        log.append(List.of(keyed(1), delete(1)), 0);
+        assertThat(log.compactAfter(10 * KEEP_DELETES_MS)).containsExactly(1L);
+        log.apply(new Command.Upgrade(StateVersion.DELETE_HOLDS));
+        assertThat(log.compactAfter(1)).containsExactly(1L);
+        var image = new ByteArrayOutputStream();
+        log.index.save(image);
+        log.index = LogIndex.load(new ByteArrayInputStream(image.toByteArray()));
+        log.unstored.clear();
+        assertThat(log.compactAfter(KEEP_DELETES_MS - 2)).containsExactly(1L);
+        assertThat(log.compactAfter(1)).isEmpty();
+    }
+
+    @Test
+    void frequentCompactionsAtMostDoubleTheTimeOfADelete() throws IOException {
+        Log log = new Log();
+        for (int key = 0; key < 250; key++) {
+            log.append(List.of(keyed(key), delete(key)), 0);
+            assertThat((long) log.compactAfter(1).size())
+                    .isBetween(Math.min(key, KEEP_DELETES_MS), 2 * KEEP_DELETES_MS);
+        }
+    }
+
+    @Test
+    void anExpiredRecordStaysOnlyIfItHasReplacedAValueThatLivesLonger() throws IOException {
+        Log log = new Log();
+        Record brief = keyed(1).toBuilder().setTimeToLiveMs(5).build();
+        log.append(List.of(brief, brief), 0);
+        assertThat(log.compactAfter(5)).isEmpty();
+        log.append(List.of(keyed(1), brief), 0);
+        assertThat(log.compactAfter(5)).containsExactly(3L);
+        log.append(List.of(brief), 0);
+        assertThat(log.compactAfter(5)).containsExactly(4L);
+        assertThat(log.compactAfter(KEEP_DELETES_MS - 5)).isEmpty();
+    }
+
+    @Test
+    void aPartitionKeepsItsKeysBelowAnEndThatAConsumerHasJustNoted() throws IOException {
+        Log log = new Log("topic/0", 3);
+        log.scheduled = true;
+        log.append(List.of(keyed(1), keyed(1)), 0);
+        log.now += KEEP_DELETES_MS;
+        log.append(List.of(keyed(1)), 0);
+        assertThat(log.compactAfter(KEEP_DELETES_MS - 1)).containsExactly(1L, 2L);
+        assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
+        assertThat(log.index.dueToBeCompacted(log.now + 1)).containsExactly(1L);
+        log.scheduled = false;
+        assertThat(log.compactAfter(0)).containsExactly(2L);
     }
 
     @Test
@@ -355,9 +480,9 @@ class KeyCompactionTest {
         assertThat(log.read(0, 1000, null)).containsExactly(1L);
         assertThat(log.index.dueToBeCompacted(log.now)).isEmpty();
 
-        log.apply(new Command.Configure(0, "log", 1, false, Map.of(Setting.MIN_COMPACTION_LAG_MS, 99L)));
+        log.apply(new Command.Configure(0, "log", 1, false, Map.of(Setting.KEEP_DELETES_MS, 1L)));
         assertThat(log.index.dueToBeCompacted(log.now)).containsExactly(1L);
-        log.compact(bounds, 10);
-        assertThat(log.read(0, 1000, null)).isEmpty();
+        assertThat(log.compactAfter(0)).containsExactly(1L);
+        assertThat(log.compactAfter(1)).isEmpty();
     }
 }

@@ -24,6 +24,7 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -72,6 +73,7 @@ import java.util.TreeMap;
  *  sweep packs    | 1 | 33 | timestamp i64 | delay ms i64 | term i64 | number i64 |
  *  adopt packs    | 1 | 34 | 0 i64 | history |
  *  skip offsets   | 1 | 40 | log id i64 | from i64 | to i64 | expected epoch i64 | new epoch i64 |
+ *  compact        | 1 | 47 | as 17 | holds u8 | (from i64 | to i64 | until i64) ... |
  *                   |   +- kind u8
  *                   +- version u8
  *
@@ -303,17 +305,24 @@ final class CommandCodec {
     private static ByteBuffer compact(Compact compact) {
         Compaction compaction = compact.compaction();
         OffsetRanges removed = compaction.removed();
-        ByteBuffer target = allocate(17, 8 + 8 + 4 + 16 * removed.size() + 3 * 8)
+        List<DeleteHolds.Hold> holds = compaction.holds().list();
+        int bytes = 8 + 8 + 4 + 16 * removed.size() + 3 * 8;
+        ByteBuffer target = (holds.isEmpty() ? allocate(17, bytes) : allocate(47, bytes + 1 + 3 * 8 * holds.size()))
                 .putLong(compact.logId())
                 .putLong(compact.keepDeletesMs())
                 .putInt(removed.size());
         for (int i = 0; i < removed.size(); i++) {
             target.putLong(removed.from(i)).putLong(removed.to(i));
         }
-        return target.putLong(compaction.cleanOffset())
+        target.putLong(compaction.cleanOffset())
                 .putLong(compaction.timestampMs())
-                .putLong(compaction.expiresMs())
-                .flip();
+                .putLong(compaction.expiresMs());
+        if (!holds.isEmpty()) {
+            target.put((byte) holds.size());
+            holds.forEach(hold ->
+                    target.putLong(hold.fromOffset()).putLong(hold.toOffset()).putLong(hold.untilMs()));
+        }
+        return target.flip();
     }
 
     /** Returns the command in parts. A batch that is longer than {@code copiedBytes} is not copied, but is a part of its own. */

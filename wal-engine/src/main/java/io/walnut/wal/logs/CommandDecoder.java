@@ -25,6 +25,7 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -107,6 +108,11 @@ final class CommandDecoder {
             case 16 -> new Expire(first, ids(bytes));
             case 17 ->
                 new Compact(first, bytes.i64(), new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64()));
+            case 47 ->
+                new Compact(
+                        first,
+                        bytes.i64(),
+                        new Compaction(ranges(bytes), bytes.i64(), bytes.i64(), bytes.i64(), holds(bytes)));
             case 18 -> new ResolveProducer(first, producerId(bytes), bytes.i32(), bytes.i64());
             case 19 -> {
                 if (first < 0) {
@@ -247,6 +253,18 @@ final class CommandDecoder {
             }
         }
         return changes;
+    }
+
+    private static DeleteHolds holds(Bytes bytes) throws MalformedException {
+        int count = bytes.u8();
+        if (count < 1 || count > DeleteHolds.MAX) {
+            throw new MalformedException("compact command: " + count + " holds, expected 1 to " + DeleteHolds.MAX);
+        }
+        DeleteHolds holds = DeleteHolds.NONE;
+        for (int i = 0; i < count; i++) {
+            holds = holds.with(new DeleteHolds.Hold(bytes.i64(), bytes.i64(), bytes.i64()));
+        }
+        return holds;
     }
 
     private static OffsetRanges ranges(Bytes bytes) throws MalformedException {

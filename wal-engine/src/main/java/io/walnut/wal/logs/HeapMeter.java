@@ -27,6 +27,7 @@ final class HeapMeter {
     private static final int FIRST_BATCH_BYTES = 40;
     private static final int EXTRAS_BYTES = 232;
     private static final int EXTENT_BYTES = 152;
+    private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
     private static final int RANGE_BYTES = 16;
 
@@ -99,6 +100,9 @@ final class HeapMeter {
                         (long) sign * log.withCursors(cursors -> cursors.all().size());
                 cursorBytes += sign * log.withCursors(Cursors::heapBytes);
                 logBytes += (long) sign * EXTENT_BYTES * log.archived().list().size();
+                logBytes += (long) sign
+                        * HOLD_BYTES
+                        * log.compaction().holds().list().size();
                 transactionBytes += sign * log.transactionBytes();
                 rangeCount += (long) sign * log.compaction().removed().size();
             }

@@ -5,6 +5,7 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
@@ -33,11 +34,13 @@ import org.jspecify.annotations.Nullable;
  *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
- *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive
+ *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
+ *            | further flags v, if flagged: 1 holds
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
  *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ...
+ *            | if holds are flagged: count v | (from v | to v | until v) ...
  *  packs     barred term v | barred number v | count v
  *            | (term v | number v | history u16 + UTF-8 | bytes i32 | crc32c u32 | live bytes v | since + 1 v) ...
  *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
@@ -79,6 +82,10 @@ final class Image {
     static final int ATTRIBUTES = 16;
     static final int TRANSACTIONS = 32;
     static final int ARCHIVE = 64;
+    static final int FURTHER_FLAGS = 128;
+
+    // The further flags.
+    static final int HOLDS = 1;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -205,6 +212,8 @@ final class Image {
                 || !log.attributes().isEmpty();
         List<OpenTransaction> transactions = log.openTransactions();
         boolean archive = log.policy().archives() || !log.archived().isEmpty();
+        List<DeleteHolds.Hold> holds = log.compaction().holds().list();
+        int further = holds.isEmpty() ? 0 : HOLDS;
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -217,7 +226,11 @@ final class Image {
                 | (filed != null ? FILED : 0)
                 | (attributes ? ATTRIBUTES : 0)
                 | (archive ? ARCHIVE : 0)
-                | (transactions.isEmpty() ? 0 : TRANSACTIONS));
+                | (transactions.isEmpty() ? 0 : TRANSACTIONS)
+                | (further == 0 ? 0 : FURTHER_FLAGS));
+        if (further != 0) {
+            putVarint(out, further);
+        }
         putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};
         try {
@@ -264,6 +277,14 @@ final class Image {
             putVarint(out, log.archived().list().size());
             for (Extent extent : log.archived().list()) {
                 out.write(extent.encode());
+            }
+        }
+        if (!holds.isEmpty()) {
+            putVarint(out, holds.size());
+            for (DeleteHolds.Hold hold : holds) {
+                putVarint(out, hold.fromOffset());
+                putVarint(out, hold.toOffset());
+                putVarint(out, hold.untilMs());
             }
         }
     }

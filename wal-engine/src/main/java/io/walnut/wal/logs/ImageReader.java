@@ -15,6 +15,7 @@ import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.EOFException;
 import java.io.IOException;
@@ -221,10 +222,18 @@ final class ImageReader {
                                         | EXTRAS
                                         | (version > 2 ? POLICY : 0)
                                         | (version > 3
-                                                ? Image.FILED | Image.ATTRIBUTES | Image.TRANSACTIONS | Image.ARCHIVE
+                                                ? Image.FILED
+                                                        | Image.ATTRIBUTES
+                                                        | Image.TRANSACTIONS
+                                                        | Image.ARCHIVE
+                                                        | Image.FURTHER_FLAGS
                                                 : 0))) {
             throw new MalformedException("image: log " + id + " from offset " + start + " to " + end + ", flags "
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
+        }
+        long further = (flags & Image.FURTHER_FLAGS) != 0 ? in.varint() : 0;
+        if ((further & ~Image.HOLDS) != 0) {
+            throw new MalformedException("image: log " + id + " has the unknown further flags " + further);
         }
         readBatches(in, log, version, start);
         if ((flags & Image.FILED) != 0) {
@@ -267,6 +276,11 @@ final class ImageReader {
         }
         if ((flags & Image.ARCHIVE) != 0) {
             readArchived(in, log);
+        }
+        for (long left = (further & Image.HOLDS) != 0 ? in.varint() : 0; left != 0; left--) {
+            Compaction last = log.compaction();
+            var hold = new DeleteHolds.Hold(in.varint(), in.varint(), in.varint());
+            log.restorePolicy(log.policy(), last.withHolds(last.holds().with(hold)));
         }
         if (!log.hasAllBut(log.compaction().removed())) {
             throw new MalformedException(

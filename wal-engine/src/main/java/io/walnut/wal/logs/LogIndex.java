@@ -876,7 +876,7 @@ public final class LogIndex {
     /** Without this check, records that may not be compacted yet would cause one useless compaction after the other. */
     private boolean isCompactablePartDue(long logId, long nowMs) {
         try {
-            long compactable = compactableEnd(logId, nowMs);
+            long compactable = scheduledCompactionEnd(logId, nowMs);
             return read(logId, log -> {
                         long start = log.info().startOffset();
                         long end = Math.max(start, compactable);
@@ -890,7 +890,20 @@ public final class LogIndex {
 
     /** Returns the offset at which a compaction must stop because of the lag or an open transaction; 0 if the log does not exist. */
     public long compactableEnd(long logId, long nowMs) {
-        long lagMs = policy(logId).minCompactionLagMs();
+        return endBeforeLag(logId, nowMs, policy(logId).minCompactionLagMs());
+    }
+
+    /** Like {@link #compactableEnd}, for a compaction that nobody has asked for. It leaves out the newest records of a numbered log. */
+    public long scheduledCompactionEnd(long logId, long nowMs) {
+        LogPolicy policy = policy(logId);
+        boolean numbered =
+                describe(logId).filter(log -> LogSeries.isNumbered(log.name())).isPresent();
+        return numbered && policy.minCompactionLagMs() == 0
+                ? endBeforeLag(logId, nowMs, Math.min(LogSeries.COMPACTION_LAG_MS, policy.effectiveKeepDeletesMs()))
+                : compactableEnd(logId, nowMs);
+    }
+
+    private long endBeforeLag(long logId, long nowMs, long lagMs) {
         long stable = stableOffset(logId).orElse(0);
         return lagMs == 0
                 ? stable

@@ -1,12 +1,13 @@
 package io.walnut.wal.logs;
 
+import java.time.Duration;
 import java.util.Map;
 
 /**
  * The settings of a log that the creator of commands enforces; the index only stores them. 0 means no limit.
  *
  * @param compactByKey whether {@link Command.Compact} may remove records
- * @param keepDeletesMs how long a compaction keeps deletes after the lag has passed; 0 for the default
+ * @param keepDeletesMs how long a compaction keeps a delete after removing the value that it hides; 0 for the default
  * @param codec number of the codec for new batches; 0 for no compression
  * @param minCompactionLagMs a compaction leaves out the records that were appended less than this long ago
  * @param keepLocalMs age above which batches are archived
@@ -35,6 +36,11 @@ public record LogPolicy(
             long maxBytesPerSecond,
             long maxAppendsPerSecond) {
         this(compactByKey, keepDeletesMs, codec, maxRecordBytes, maxBytesPerSecond, maxAppendsPerSecond, 0, 0, 0, 0);
+    }
+
+    /** Returns {@link #keepDeletesMs}, or the default of a day. */
+    public long effectiveKeepDeletesMs() {
+        return keepDeletesMs == 0 ? Duration.ofDays(1).toMillis() : keepDeletesMs;
     }
 
     /** Returns whether old batches move to the object store. */

@@ -1,5 +1,7 @@
 package io.walnut.wal.logs;
 
+import java.time.Duration;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
@@ -15,6 +17,18 @@ public record LogSeries(String name, long firstLogId, int count) {
 
     /** The longest {@linkplain LogIndex#attributes attributes}, in UTF-8. */
     public static final int MAX_ATTRIBUTE_BYTES = 4096;
+
+    /**
+     * The compaction lag of a numbered log that has none of its own. Kafka's consumers note the end of a partition and read only up to there,
+     * so they miss a key whose value is removed in favour of a later record. Kafka protects them by leaving out its active segment.
+     */
+    static final long COMPACTION_LAG_MS = Duration.ofMinutes(15).toMillis();
+
+    private static final Pattern NUMBERED = Pattern.compile(".+/(0|[1-9][0-9]{0,4})");
+
+    static boolean isNumbered(String log) {
+        return NUMBERED.matcher(log).matches();
+    }
 
     String logName(int number) {
         return count == 0 ? name : name + "/" + number;

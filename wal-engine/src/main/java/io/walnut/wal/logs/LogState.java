@@ -394,8 +394,7 @@ final class LogState extends BatchIndex {
             skipOffsets(1);
         }
         Compaction last = compaction();
-        extras().compaction =
-                new Compaction(last.removed().union(gaps), last.cleanOffset(), last.timestampMs(), last.expiresMs());
+        extras().compaction = last.withRemoved(last.removed().union(gaps));
         return remove(before, localOffset(), aborted, dropped);
     }
 
@@ -421,8 +420,7 @@ final class LogState extends BatchIndex {
             Compaction last = compaction();
             OffsetRanges gap =
                     new OffsetRanges.Builder().add(endOffset(), skip.toOffset()).build();
-            extras().compaction =
-                    new Compaction(last.removed().union(gap), last.cleanOffset(), last.timestampMs(), last.expiresMs());
+            extras().compaction = last.withRemoved(last.removed().union(gap));
             skipOffsets(skip.toOffset() - endOffset());
         }
         extras().writerEpoch = skip.newEpoch();
@@ -596,7 +594,8 @@ final class LogState extends BatchIndex {
     private void forgetExpiry() {
         Compaction last = compaction();
         if (last.expiresMs() != Compaction.NEVER) {
-            extras().compaction = new Compaction(last.removed(), last.cleanOffset(), last.timestampMs(), 0);
+            extras().compaction =
+                    new Compaction(last.removed(), last.cleanOffset(), last.timestampMs(), 0, last.holds());
         }
     }
 

@@ -43,6 +43,12 @@ public final class StateVersion {
     /** A program that is older than the state can neither open a member's directory nor connect to a member. */
     public static final int OLDER_RELEASES_REFUSED = 4;
 
+    /** A compaction records how long readers may still need the deletes that it has passed. */
+    public static final int DELETE_HOLDS = 4;
+
+    /** The attributes of a topic have more than Kafka's settings. Release 0.3.0 would refuse to alter such a topic. */
+    public static final int TOPIC_DECLARATIONS = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

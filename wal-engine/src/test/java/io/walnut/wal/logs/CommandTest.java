@@ -11,6 +11,7 @@ import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -98,6 +99,8 @@ class CommandTest {
             new Command.Configure(5, "a", 300, true, Map.of(Setting.COMPRESSION, 2L, Setting.MAX_AGE_MS, 9L)),
             new Command.Expire(5, List.of(300L, 1L)),
             new Command.Retain(5, List.of(new Command.Retain.Due(300, 7, 4, 9))),
+            new Command.Compact(
+                    300, 7, Compaction.NONE.withHolds(DeleteHolds.NONE.with(new DeleteHolds.Hold(1, 4, 9)))),
             new Command.Compact(
                     300, 7, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
             new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),

@@ -10,6 +10,7 @@ import io.walnut.wal.logs.Result.AppendOutcome;
 import io.walnut.wal.logs.Result.Appended;
 import io.walnut.wal.logs.Result.NotAppended;
 import io.walnut.wal.logs.gaps.Compaction;
+import io.walnut.wal.logs.gaps.DeleteHolds;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -178,7 +179,10 @@ class LogIndexModelTest {
                         ranges.build(),
                         end,
                         model.timeMs(),
-                        random.nextBoolean() ? Compaction.NEVER : random.nextLong()));
+                        random.nextBoolean() ? Compaction.NEVER : random.nextLong(),
+                        end % 2 == 0
+                                ? DeleteHolds.NONE
+                                : DeleteHolds.NONE.with(new DeleteHolds.Hold(0, end, model.timeMs()))));
     }
 
     /** None, or that of some lease. */

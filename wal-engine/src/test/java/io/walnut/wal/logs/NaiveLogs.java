@@ -210,6 +210,7 @@ final class NaiveLogs {
                         lsn,
                         due(timestampMs),
                         due.stream().map(Command.Retain.Due::logId).toList());
+            case Command.Compact compact when version < compact.stateVersion() -> rejected(Reason.MALFORMED, null, 0);
             case Command.Compact(long id, long keepDeletesMs, Compaction compaction) ->
                 compact(byId(id), keepDeletesMs, compaction.removed());
             case Command.OpenProducer(long id, long producer, int epoch, boolean remove) ->

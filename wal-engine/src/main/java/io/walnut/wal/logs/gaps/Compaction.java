@@ -8,7 +8,7 @@ package io.walnut.wal.logs.gaps;
  * @param timestampMs when the last compaction began
  * @param expiresMs when the first record below {@code cleanOffset} expires, or {@link #NEVER}
  */
-public record Compaction(OffsetRanges removed, long cleanOffset, long timestampMs, long expiresMs) {
+public record Compaction(OffsetRanges removed, long cleanOffset, long timestampMs, long expiresMs, DeleteHolds holds) {
     public static final long NEVER = Long.MAX_VALUE;
     public static final Compaction NONE = new Compaction(OffsetRanges.NONE, 0, 0, NEVER);
 
@@ -18,15 +18,27 @@ public record Compaction(OffsetRanges removed, long cleanOffset, long timestampM
     private static final long MINUTE_MS = 60_000;
     private static final long LONGEST_PAUSE_MINUTES = 24 * 60;
 
+    public Compaction(OffsetRanges removed, long cleanOffset, long timestampMs, long expiresMs) {
+        this(removed, cleanOffset, timestampMs, expiresMs, DeleteHolds.NONE);
+    }
+
+    public Compaction withRemoved(OffsetRanges ranges) {
+        return new Compaction(ranges, cleanOffset, timestampMs, expiresMs, holds);
+    }
+
+    public Compaction withHolds(DeleteHolds others) {
+        return new Compaction(removed, cleanOffset, timestampMs, expiresMs, others);
+    }
+
     /** Returns the result of this compaction and a later one together. */
     public Compaction then(Compaction next) {
-        return new Compaction(removed.union(next.removed), next.cleanOffset, next.timestampMs, next.expiresMs);
+        return next.withRemoved(removed.union(next.removed));
     }
 
     /** Returns the part that concerns a log with these bounds. */
     public Compaction within(long startOffset, long endOffset) {
         OffsetRanges left = removed.within(startOffset, endOffset);
-        return left.offsets() == removed.offsets() ? this : new Compaction(left, cleanOffset, timestampMs, expiresMs);
+        return left.offsets() == removed.offsets() ? this : withRemoved(left);
     }
 
     /**
