@@ -68,6 +68,13 @@ public final class TransactionOperations {
         }
     }
 
+    /** Returns whether a producer is the current one of an id and has begun a transaction, as far as this node has applied it. */
+    public boolean hasBegun(String id, ProducerEpoch producer) {
+        return replica.transaction(id)
+                .filter(known -> known.producer().equals(producer) && known.status() != TransactionInfo.Status.EMPTY)
+                .isPresent();
+    }
+
     private boolean hasProducer(String id, long producerId) {
         return replica.transaction(id)
                 .filter(known -> known.producer().producerId() == producerId)

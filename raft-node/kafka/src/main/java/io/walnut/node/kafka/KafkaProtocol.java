@@ -26,11 +26,12 @@ public final class KafkaProtocol implements KafkaModule {
         opened.accept(brokers);
         Groups groups = new Groups(node.service(), node.cluster(), topics, node.config(), node.metrics());
         opened.accept(groups);
-        DelayedRequestGuard guard = new DelayedRequestGuard(node.cluster());
+        DelayedRequestGuard guard =
+                new DelayedRequestGuard(node.cluster(), node.service().transactions());
 
         Apis apis = new Apis();
         new AdminApis(node.service(), node.forwarded(), topics, brokers, node.config()).addTo(apis);
-        new ProduceApi(node.service(), topics).addTo(apis);
+        new ProduceApi(node.service(), topics, guard).addTo(apis);
         new FetchApi(node.service(), topics, brokers).addTo(apis);
         new ListOffsetsApi(node.service(), topics).addTo(apis);
         new ProducerIdApi(node.service().transactions()).addTo(apis);

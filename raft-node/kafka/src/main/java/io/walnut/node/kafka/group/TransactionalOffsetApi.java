@@ -47,7 +47,7 @@ final class TransactionalOffsetApi {
         var producer = new ProducerEpoch(data.producerId(), data.producerEpoch());
         authorize(request.call(), data.transactionalId(), data.groupId());
         EmbeddedCoordinator _ = groups.coordinator(); // creates the log
-        try (var _ = guard.enter(request.context(), data.transactionalId(), producer)) {
+        try (var _ = guard.enter(request, data.transactionalId(), producer)) {
             transactions.joinInternal(request.call(), data.transactionalId(), producer, Groups.LOG_NAME);
         }
         return new AddOffsetsToTxnResponse(new AddOffsetsToTxnResponseData());
@@ -78,7 +78,7 @@ final class TransactionalOffsetApi {
         data.topics().removeIf(topic -> topic.partitions().isEmpty());
         data.topics().forEach(topic -> topic.setTopicId(offsets.topicId(topic.name())));
         if (!data.topics().isEmpty()) {
-            try (var _ = guard.enter(request.context(), data.transactionalId(), producer)) {
+            try (var _ = guard.enter(request, data.transactionalId(), producer)) {
                 response.merge(coordinator.commitInTransaction(request.context(), data));
             }
         }

@@ -2,6 +2,7 @@ package io.walnut.node.kafka.produce;
 
 import io.walnut.node.kafka.records.KafkaBatchReader;
 import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.kafka.transaction.DelayedRequestGuard;
 import io.walnut.node.kafka.wire.Apis;
 import io.walnut.node.kafka.wire.CloseConnectionException;
 import io.walnut.node.kafka.wire.KafkaErrors;
@@ -14,6 +15,7 @@ import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.ProducerPosition;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -57,9 +59,11 @@ public final class ProduceApi {
 
     private final NodeService service;
     private final Topics topics;
+    private final DelayedRequestGuard guard;
     private final ProduceErrors errors;
 
-    public ProduceApi(NodeService service, Topics topics) {
+    public ProduceApi(NodeService service, Topics topics, DelayedRequestGuard guard) {
+        this.guard = guard;
         this.service = service;
         this.topics = topics;
         this.errors = new ProduceErrors(service.catalog());
@@ -157,7 +161,7 @@ public final class ProduceApi {
                         index -> markInvalid(response, index)),
                 NewBatch.Keys.NONE);
         long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
-        return appendWhenAdmitted(request, batch, startNanos).handle((receipt, failure) -> {
+        return appendInTurn(request, batch, startNanos).handle((receipt, failure) -> {
             if (failure != null) {
                 errors.report(batch, ServiceException.from(failure), response);
                 return response;
@@ -191,6 +195,20 @@ public final class ProduceApi {
                 throw new TransactionalIdAuthorizationException(e.getMessage());
             }
             throw e;
+        }
+    }
+
+    private CompletableFuture<AppendReceipt> appendInTurn(
+            KafkaRequest<ProduceRequest> request, NewBatch batch, long startNanos) {
+        NewBatch.Stamp stamp = batch.producer();
+        if (stamp == null || !stamp.transactional()) {
+            return appendWhenAdmitted(request, batch, startNanos);
+        }
+        try (var _ = guard.enter(
+                request, request.body().transactionalId(), new ProducerEpoch(stamp.producerId(), stamp.epoch()))) {
+            return appendWhenAdmitted(request, batch, startNanos);
+        } catch (ServiceException e) {
+            return CompletableFuture.failedFuture(e);
         }
     }
 

@@ -4,22 +4,28 @@ import com.google.common.cache.CacheBuilder;
 import com.google.common.hash.Hashing;
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.node.kafka.wire.CloseConnectionException;
+import io.walnut.node.kafka.wire.KafkaPort;
+import io.walnut.node.kafka.wire.KafkaRequest;
+import io.walnut.node.service.ServiceException;
+import io.walnut.node.service.TransactionOperations;
 import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.wal.logs.ProducerEpoch;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
-import org.apache.kafka.common.errors.CoordinatorNotAvailableException;
-import org.apache.kafka.common.errors.NotCoordinatorException;
 import org.apache.kafka.common.protocol.ApiKeys;
-import org.apache.kafka.common.requests.RequestContext;
+import org.apache.kafka.common.requests.AbstractRequest;
+import org.apache.kafka.common.requests.EndTxnRequest;
 
 /**
  * Keeps a delayed request of one transaction from acting on the producer's next one. All transactions of a producer have the same
  * epoch, so an EndTxn that arrives late, on a connection that the client has given up, would commit half of a later transaction
- * (KAFKA-17754). A client repeats such a request on a new connection. So the leader handles one request of a producer at a time, and
- * closes a connection that is older than one that the producer has used since. Thread-safe.
+ * (KAFKA-17754). A client that gives up a request continues on a new connection. So the leader handles one request of a producer at a
+ * time, and closes a connection that is older than one that the producer has used since.
+ *
+ * <p>A new leader does not know which connections the producer has given up. It therefore trusts only those that it accepts after it
+ * has first heard from the producer: no earlier leader can have applied the retry of a request on such a connection. Thread-safe.
  */
 public final class DelayedRequestGuard {
     /** A producer that was forgotten only has to reconnect. */
@@ -28,6 +34,7 @@ public final class DelayedRequestGuard {
     private static final Duration WAIT_FOR_TURN = Duration.ofSeconds(5);
 
     private final ClusterOperations cluster;
+    private final TransactionOperations transactions;
     private final Map<ProducerInTerm, NewestConnections> producers = CacheBuilder.newBuilder()
             .maximumSize(MAX_PRODUCERS)
             .<ProducerInTerm, NewestConnections>build()
@@ -35,12 +42,44 @@ public final class DelayedRequestGuard {
 
     private record ProducerInTerm(long idHash, ProducerEpoch producer, long term) {}
 
-    /** Clients may use different connections for the coordinators of transactions and of groups. Guarded by the lock. */
+    /** The oldest connection on which each kind of request is accepted. Clients may use a different one for each. Guarded by the lock. */
     private static final class NewestConnections {
         final ReentrantLock lock = new ReentrantLock();
-        long forTransactions;
-        long forOffsets;
-        boolean joined;
+        private long forTransactions;
+        private long forOffsets;
+        private long forRecords;
+        private boolean offsetsAnnounced;
+
+        NewestConnections(long oldest) {
+            forTransactions = oldest;
+            forOffsets = oldest;
+            forRecords = oldest;
+        }
+
+        boolean accept(AbstractRequest request, long connection) {
+            if (request.apiKey() == ApiKeys.PRODUCE) {
+                forRecords = Math.max(forRecords, connection);
+                return connection == forRecords;
+            }
+            if (request.apiKey() == ApiKeys.TXN_OFFSET_COMMIT) {
+                forOffsets = Math.max(forOffsets, connection);
+                offsetsAnnounced &= connection < forOffsets;
+                return connection == forOffsets;
+            }
+            if (connection < forTransactions) {
+                return false;
+            }
+            forTransactions = connection;
+            offsetsAnnounced |= request.apiKey() == ApiKeys.ADD_OFFSETS_TO_TXN;
+            if (request instanceof EndTxnRequest end && !end.data().committed()) {
+                // A client may abort instead of repeating a request. Requiring a new connection after every abort would
+                // slow down clients that wait longer before each reconnect.
+                forRecords = Math.max(forRecords, connection);
+                forOffsets = Math.max(forOffsets, offsetsAnnounced ? KafkaPort.nextConnection() : connection);
+                offsetsAnnounced = false;
+            }
+            return true;
+        }
     }
 
     /** Lets the producer's next request proceed when it is closed. */
@@ -49,7 +88,8 @@ public final class DelayedRequestGuard {
         void close();
     }
 
-    public DelayedRequestGuard(ClusterOperations cluster) {
+    public DelayedRequestGuard(ClusterOperations cluster, TransactionOperations transactions) {
+        this.transactions = transactions;
         this.cluster = cluster;
     }
 
@@ -58,40 +98,28 @@ public final class DelayedRequestGuard {
      *
      * @throws CloseConnectionException if the request may be a delayed one. A client that still waits for it sends it again
      */
-    public ProducerTurn enter(RequestContext request, String transactionalId, ProducerEpoch producer) {
+    public ProducerTurn enter(KafkaRequest<?> request, String transactionalId, ProducerEpoch producer)
+            throws ServiceException {
         ClusterOperations.TermStatus status = cluster.termStatus();
         if (!status.leading()) {
-            throw new NotCoordinatorException("this node is not the leader");
+            throw ServiceException.of(ServiceException.Code.NOT_LEADER, "this node is not the leader");
         }
         long idHash = Hashing.farmHashFingerprint64()
                 .hashString(transactionalId, StandardCharsets.UTF_8)
                 .asLong();
         NewestConnections newest = producers.computeIfAbsent(
-                new ProducerInTerm(idHash, producer, status.term()), _ -> new NewestConnections());
-        long connection = Long.parseLong(request.connectionId);
+                new ProducerInTerm(idHash, producer, status.term()),
+                _ -> new NewestConnections(
+                        transactions.hasBegun(transactionalId, producer) ? KafkaPort.nextConnection() : 0));
         if (!Uninterruptibles.tryLockUninterruptibly(newest.lock, WAIT_FOR_TURN)) {
-            throw new CoordinatorNotAvailableException("an earlier request of this producer is in progress; try again");
+            throw ServiceException.unavailable("an earlier request of this producer is in progress; try again");
         }
-        if (!accept(newest, request.header.apiKey(), connection)) {
+        if (cluster.termStatus().term() != status.term()
+                || !newest.accept(request.body(), Long.parseLong(request.context().connectionId))) {
             newest.lock.unlock();
             throw new CloseConnectionException(
                     "found a request that may belong to an earlier transaction, expected it on a new connection");
         }
         return newest.lock::unlock;
-    }
-
-    private static boolean accept(NewestConnections newest, ApiKeys request, long connection) {
-        boolean offsets = request == ApiKeys.TXN_OFFSET_COMMIT;
-        newest.joined |= !offsets && request != ApiKeys.END_TXN;
-        long seen = offsets ? newest.forOffsets : newest.forTransactions;
-        // If the transaction began under another leader, only a new connection proves that the client still waits for
-        // the answer.
-        long required = seen == 0 && !newest.joined ? connection + 1 : Math.max(seen, connection);
-        if (offsets) {
-            newest.forOffsets = required;
-        } else {
-            newest.forTransactions = required;
-        }
-        return connection == required;
     }
 }

@@ -70,7 +70,7 @@ public final class TransactionApi {
                     (partition, error) -> error == Errors.UNKNOWN_TOPIC_OR_PARTITION ? check(call, partition) : error);
         }
         if (results.values().stream().allMatch(Errors.NONE::equals)) {
-            try (var _ = guard.enter(request.context(), id, producer)) {
+            try (var _ = guard.enter(request, id, producer)) {
                 transactions.join(
                         call,
                         id,
@@ -105,7 +105,7 @@ public final class TransactionApi {
         EndTxnRequestData data = request.body().data();
         var producer = new ProducerEpoch(data.producerId(), data.producerEpoch());
         transactions.authorize(request.call(), data.transactionalId());
-        try (var _ = guard.enter(request.context(), data.transactionalId(), producer)) {
+        try (var _ = guard.enter(request, data.transactionalId(), producer)) {
             transactions.end(request.call(), data.transactionalId(), producer, data.committed());
         }
         return new EndTxnResponse(new EndTxnResponseData());

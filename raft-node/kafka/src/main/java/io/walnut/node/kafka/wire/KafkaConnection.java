@@ -115,7 +115,7 @@ final class KafkaConnection {
         this.channel = channel;
         this.socket = socket;
         this.external = external;
-        this.id = Long.toString(port.acceptedConnections.incrementAndGet());
+        this.id = Long.toString(KafkaPort.ACCEPTED_CONNECTIONS.incrementAndGet());
         this.remote = (InetSocketAddress) channel.remoteAddress();
         this.input = new SocketInput(socket::suspendReading, channel.eventLoop(), IDLE_TIME);
     }

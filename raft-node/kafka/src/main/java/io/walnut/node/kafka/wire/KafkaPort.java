@@ -15,13 +15,14 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Listens on the Kafka port, and on the external one if it is configured. Both share their limits. Thread-safe. */
 public final class KafkaPort implements AutoCloseable {
+    static final AtomicLong ACCEPTED_CONNECTIONS = new AtomicLong();
+
     final Apis apis;
     final NodeMetrics metrics;
     final MemoryBudget requestMemory;
     final MemoryBudget responseMemory;
     final boolean usesTls;
     final int brokerId;
-    final AtomicLong acceptedConnections = new AtomicLong();
     final RateLimitedWarnings warnings = new RateLimitedWarnings(KafkaPort.class);
     private final ConnectionGate gate;
     private final PortThreads threads =
@@ -53,6 +54,11 @@ public final class KafkaPort implements AutoCloseable {
             port.close();
             throw e;
         }
+    }
+
+    /** Returns a number above the ids of all connections so far. No later connection has a lower id. */
+    public static long nextConnection() {
+        return ACCEPTED_CONNECTIONS.get() + 1;
     }
 
     private void listen(String host, int port, boolean external) throws IOException {

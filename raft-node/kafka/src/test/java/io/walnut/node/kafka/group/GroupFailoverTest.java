@@ -137,6 +137,41 @@ class GroupFailoverTest {
     }
 
     @Test
+    void newLeaderRefusesAnyNumberOfDelayedRequests() throws Exception {
+        TopicPartition partition = createTopic(admin, "late", 1);
+        commit(admin, "late", partition, 1);
+        GroupRequests.RawProducer producer;
+        try (var connection = new RawConnection(cluster.port(cluster.leader(), "kafka"))) {
+            producer = GroupRequests.RawProducer.init(connection, "late");
+            GroupRequests.expect(connection, producer.addOffsets("late"), Errors.NONE);
+            GroupRequests.expect(connection, producer.commitOffset("late", partition, 3), Errors.NONE);
+        }
+        replaceLeader();
+        assertThat(fetch(cluster, "late", partition, false)).isEqualTo("1");
+        int port = cluster.port(cluster.leader(), "kafka");
+        List<AbstractRequest> delayed = List.of(
+                producer.end(false, 3),
+                producer.end(false, 3),
+                producer.addPartitions(partition),
+                producer.produce("late", 0, "old"),
+                producer.commitOffset("late", partition, 2),
+                producer.end(true, 3));
+        List<RawConnection> givenUp = new ArrayList<>();
+        while (givenUp.size() < delayed.size()) {
+            givenUp.add(new RawConnection(port));
+            GroupRequests.expect(givenUp.getLast(), GroupRequests.fetchRequest("late", partition, false), Errors.NONE);
+        }
+        for (AbstractRequest request : delayed) {
+            try (RawConnection connection = givenUp.removeFirst()) {
+                connection.send(request);
+                assertThat(connection.isClosedByNode()).as("%s", request).isTrue();
+            }
+        }
+        assertThat(errorOf(call(port, producer.end(true, 3)))).isEqualTo(Errors.NONE);
+        assertThat(fetch(cluster, "late", partition, true)).isEqualTo("3");
+    }
+
+    @Test
     void nextCoordinatorDeletesTheOffsetsOfATopicThatItNeverSaw() throws Exception {
         TopicPartition partition = createTopic(admin, "unseen", 1);
         commit(admin, "unseen", partition, 7);

@@ -179,6 +179,33 @@ class KafkaTransactionsTest {
     }
 
     @Test
+    void recordsAndOffsetsThatWereGivenUpDoNotJoinTheNextTransaction() throws Exception {
+        TopicPartition partition = createTopic(admin, "given-up", 1);
+        commit(admin, "given-up", partition, 1);
+        try (var records = new RawConnection(cluster.port(1, "kafka"))) {
+            RawProducer producer = RawProducer.init(records, "given-up");
+            expect(records, producer.addPartitions(partition), Errors.NONE);
+            try (var next = new RawConnection(cluster.port(1, "kafka"));
+                    var offsets = new RawConnection(cluster.port(1, "kafka"))) {
+                expect(offsets, GroupRequests.fetchRequest("given-up", partition, false), Errors.NONE);
+                expect(next, producer.addOffsets("given-up"), Errors.NONE);
+                expect(next, producer.end(false, 3), Errors.NONE);
+                expect(next, producer.addPartitions(partition), Errors.NONE);
+                expect(next, producer.addOffsets("given-up"), Errors.NONE);
+
+                records.send(producer.produce("given-up", 0, "aborted"));
+                assertThat(records.isClosedByNode()).isTrue();
+                offsets.send(producer.commitOffset("given-up", partition, 2));
+                assertThat(offsets.isClosedByNode()).isTrue();
+                expect(next, producer.produce("given-up", 0, "committed"), Errors.NONE);
+                expect(next, producer.end(true, 3), Errors.NONE);
+            }
+        }
+        assertThat(readCommitted(cluster, partition, 1)).containsExactly("committed");
+        assertThat(fetch(cluster, "given-up", partition, true)).isEqualTo("1");
+    }
+
+    @Test
     void adminListsDescribesAndFences() {
         createTopic(admin, "listed", 2);
         var partition = new TopicPartition("listed", 1);
