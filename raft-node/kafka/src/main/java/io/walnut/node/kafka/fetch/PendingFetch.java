@@ -50,6 +50,9 @@ final class PendingFetch {
     /** The longest time for which a partition that waits for the archive delays new records of the others. */
     private static final Duration ARCHIVE_PATIENCE = Duration.ofMillis(10);
 
+    /** How long a fetch that has found only a gap waits for records. Some clients cross a gap by one offset in each fetch. */
+    private static final Duration GAP_PATIENCE = Duration.ofMillis(50);
+
     private static final short FIRST_VERSION_WITH_STORAGE_ERROR = 6;
 
     private final KafkaRequest<FetchRequest> request;
@@ -59,6 +62,8 @@ final class PendingFetch {
     private final List<Part> parts = new ArrayList<>();
     private final FetchResponseData response = new FetchResponseData();
     private int bytes;
+    private final long beganNanos = System.nanoTime();
+    private long waitNanos;
 
     /** Set after an error or when a limit is reached, so that waiting would not help. */
     private boolean finished;
@@ -78,6 +83,9 @@ final class PendingFetch {
         final PartitionData response;
         final ResponseRecords records = new ResponseRecords();
         long nextOffset;
+
+        /** Whether the last offsets that the consumer may read have no records. */
+        boolean endsInGap;
 
         @Nullable
         LogInfo log;
@@ -111,25 +119,35 @@ final class PendingFetch {
     }
 
     FetchResponse complete() throws ServiceException {
-        long deadlineNanos = System.nanoTime()
-                + Math.min(
-                        MAX_WAIT.toNanos(),
-                        TimeUnit.MILLISECONDS.toNanos(request.body().maxWait()));
+        waitNanos = Math.min(
+                MAX_WAIT.toNanos(), TimeUnit.MILLISECONDS.toNanos(request.body().maxWait()));
         collect();
-        if (needsMore(deadlineNanos)) {
+        if (needsMore()) {
             try (LogWatch watch = reads.watch(
                     parts.stream().map(part -> Objects.requireNonNull(part.log)).toList())) {
                 collect();
-                while (needsMore(deadlineNanos)) {
+                while (needsMore()) {
                     if (waitsForArchive
-                            || watch.awaitChange(Duration.ofNanos(
-                                    Math.min(CHECK_INTERVAL.toNanos(), deadlineNanos - System.nanoTime())))) {
+                            || watch.awaitChange(
+                                    Duration.ofNanos(Math.min(CHECK_INTERVAL.toNanos(), remainingNanos())))) {
                         collect();
                     }
                 }
             }
         }
+        parts.stream()
+                .filter(part -> part.endsInGap && part.response.errorCode() == Errors.NONE.code())
+                .forEach(this::markGap);
         return FetchResponse.of(response);
+    }
+
+    private void markGap(Part part) {
+        if (request.body().version() >= GapMarker.FIRST_VERSION_THAT_HIDES_MARKERS) {
+            part.records.add(GapMarker.atEnd(part.nextOffset));
+        } else if (part.records.sizeInBytes() == 0) {
+            part.records.add(GapMarker.below(part.wanted.fetchOffset(), part.nextOffset));
+        }
+        part.response.setRecords(part.records);
     }
 
     /** Sends the consumer to another broker, without records. */
@@ -159,10 +177,14 @@ final class PendingFetch {
         finished = true;
     }
 
-    private boolean needsMore(long deadlineNanos) {
+    private long remainingNanos() {
+        return waitNanos - (System.nanoTime() - beganNanos);
+    }
+
+    private boolean needsMore() {
         return !finished
                 && bytes < request.body().minBytes()
-                && deadlineNanos - System.nanoTime() > 0
+                && remainingNanos() > 0
                 && !request.cancelled().getAsBoolean()
                 && !request.blocksOthers();
     }
@@ -267,6 +289,16 @@ final class PendingFetch {
             }
             bytes += added;
             part.nextOffset = next;
+            // Any other gap needs no marker, because the next record moves the consumer over it.
+            part.endsInGap = request.body().version() >= GapMarker.FIRST_VERSION
+                    && next >= toOffset
+                    && page.compacted().skip(next - 1) >= next;
+            if (part.endsInGap) {
+                // Well before the client's deadline, after which kafka-go ignores where a batch ends.
+                waitNanos = Math.min(
+                        GAP_PATIENCE.toNanos(),
+                        TimeUnit.MILLISECONDS.toNanos(request.body().maxWait()) / 2);
+            }
             out.parts().forEach(part.records::add);
             if (out.viewBytes() > 0) {
                 request.responseBuffers().keep(borrowed, out.viewBytes());

@@ -15,10 +15,7 @@ import java.util.List;
 import java.util.zip.CRC32C;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.record.internal.CompressionType;
-import org.apache.kafka.common.record.internal.ControlRecordType;
 import org.apache.kafka.common.record.internal.DefaultRecordBatch;
-import org.apache.kafka.common.record.internal.EndTransactionMarker;
-import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.record.internal.Records;
 import org.apache.kafka.common.utils.internals.BufferSupplier;
@@ -32,12 +29,6 @@ import org.jspecify.annotations.Nullable;
 public final class KafkaBatchWriter {
     private static final int NULL_LENGTH = -1;
     private static final int FIRST_VERSION_WITH_ZSTD = 10;
-
-    /**
-     * Version 4 has control batches too, but kafka-python 2.0 uses it and returns them as records. That client also fails on an empty
-     * batch. Every Java client that knows control batches uses 5 or later.
-     */
-    private static final int FIRST_VERSION_WITH_GAP_MARKERS = 5;
 
     /** About how much longer a record without a time is in Kafka's encoding. */
     private static final int RECORD_GROWTH_BYTES = 6;
@@ -53,7 +44,6 @@ public final class KafkaBatchWriter {
 
     private final BufferSupplier buffers;
     private final boolean acceptsZstd;
-    private final boolean marksGaps;
     private final BatchView record = new BatchView();
 
     /** The names and values of the current record's headers. */
@@ -67,7 +57,6 @@ public final class KafkaBatchWriter {
     public KafkaBatchWriter(int fetchVersion, BufferSupplier buffers) {
         this.buffers = buffers;
         this.acceptsZstd = fetchVersion >= FIRST_VERSION_WITH_ZSTD;
-        this.marksGaps = fetchVersion >= FIRST_VERSION_WITH_GAP_MARKERS;
     }
 
     /**
@@ -88,9 +77,6 @@ public final class KafkaBatchWriter {
                 return next;
             }
             next = run.baseOffset() + run.count();
-        }
-        if (marksGaps && next < page.nextOffset()) {
-            addGap(page.nextOffset() - 1);
         }
         return page.nextOffset();
     }
@@ -268,21 +254,6 @@ public final class KafkaBatchWriter {
         if (field != null && field.hasRemaining()) {
             out.put(field);
         }
-    }
-
-    /**
-     * Moves the consumer's position over offsets without records. Connect and Streams wait until it reaches the end of the log. This
-     * takes a control batch, because kafkajs ignores an empty one.
-     */
-    private void addGap(long lastOffset) {
-        copy(MemoryRecords.withEndTransactionMarker(
-                        lastOffset,
-                        0,
-                        RecordBatch.NO_PARTITION_LEADER_EPOCH,
-                        0,
-                        (short) 0,
-                        new EndTransactionMarker(ControlRecordType.COMMIT, 0))
-                .buffer());
     }
 
     private void copy(ByteBuffer batch) {
