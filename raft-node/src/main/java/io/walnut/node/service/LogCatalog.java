@@ -124,6 +124,15 @@ public final class LogCatalog {
                 policy.codec());
     }
 
+    /** Returns when the state has a version with series. A new cluster may not have chosen its version yet. */
+    public void requireSeries() throws ServiceException {
+        leader.requireStateVersion(StateVersion.SERIES);
+    }
+
+    public int stateVersion() {
+        return replica.stateVersion();
+    }
+
     /** Returns the writer epoch of a log; 0 if it has none or is gone. */
     public long writerEpoch(long logId) {
         return replica.writerEpoch(logId);
@@ -207,7 +216,7 @@ public final class LogCatalog {
             throws ServiceException {
         authorize(call, operation, series, from);
         return audited(call, operation, series.count() == 0 ? series.name() : series.name() + "/*", () -> {
-            leader.requireStateVersion(StateVersion.SERIES);
+            requireSeries();
             return submit.run();
         });
     }

@@ -9,6 +9,7 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.cluster.ForwardedCalls;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.requests.AlterConfigsRequest;
+import org.apache.kafka.common.requests.AlterPartitionReassignmentsRequest;
 import org.apache.kafka.common.requests.CreatePartitionsRequest;
 import org.apache.kafka.common.requests.CreateTopicsRequest;
 import org.apache.kafka.common.requests.DeleteRecordsRequest;
@@ -29,6 +30,7 @@ public final class AdminApis {
     private final DeleteRecordsApi records;
     private final DescribeConfigsApi describeConfigs;
     private final AlterConfigsApi alterConfigs;
+    private final ReassignmentApi reassignments;
 
     public AdminApis(NodeService service, ForwardedCalls forwarded, Topics topics, Brokers brokers, NodeConfig config) {
         LogCatalog logs = service.catalog();
@@ -50,6 +52,7 @@ public final class AdminApis {
         this.records = new DeleteRecordsApi(logs, topics, brokers);
         this.describeConfigs = new DescribeConfigsApi(logs, access, dynamic, schemas);
         this.alterConfigs = new AlterConfigsApi(logs, topics, access, dynamic, schemas);
+        this.reassignments = new ReassignmentApi(logs, access, alterConfigs);
     }
 
     public void addTo(Apis apis) {
@@ -75,6 +78,13 @@ public final class AdminApis {
                 1,
                 IncrementalAlterConfigsRequest.class,
                 alterConfigs::update);
+        leader.add(
+                apis,
+                ApiKeys.ALTER_PARTITION_REASSIGNMENTS,
+                0,
+                0,
+                AlterPartitionReassignmentsRequest.class,
+                reassignments::handle);
         leader.serveFollowers();
     }
 }

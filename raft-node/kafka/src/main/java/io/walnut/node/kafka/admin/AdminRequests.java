@@ -29,7 +29,7 @@ final class AdminRequests {
     static final int MAX_DESCRIBED = 200_000;
 
     /** Changes that run at the same time share the syncs of the Raft log. */
-    private static final int CONCURRENT_CHANGES = 16;
+    static final int CONCURRENT_CHANGES = 16;
 
     private static final Duration MAX_WAIT = Duration.ofSeconds(5);
     private static final long RETRY_MS = 50;

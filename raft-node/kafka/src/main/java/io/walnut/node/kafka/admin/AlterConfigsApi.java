@@ -7,6 +7,7 @@ import io.walnut.node.service.CallContext;
 import io.walnut.node.service.LogCatalog;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.wal.logs.LogSeries;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -14,7 +15,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.AlterConfigOp.OpType;
 import org.apache.kafka.common.config.ConfigDef;
@@ -23,6 +26,7 @@ import org.apache.kafka.common.errors.InvalidConfigurationException;
 import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.message.AlterConfigsResponseData;
 import org.apache.kafka.common.message.IncrementalAlterConfigsResponseData;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.AlterConfigsRequest;
 import org.apache.kafka.common.requests.AlterConfigsResponse;
 import org.apache.kafka.common.requests.ApiError;
@@ -112,40 +116,72 @@ final class AlterConfigsApi {
 
     private ApiError alter(CallContext call, Alteration asked) {
         var resource = new ConfigResource(ConfigResource.Type.forId(asked.type), asked.name);
+        return AdminRequests.attempt(() -> {
+            if (resource.type() == ConfigResource.Type.TOPIC) {
+                alterTopic(call, asked);
+                return;
+            }
+            locked(asked.name, () -> alterBrokerOrGroup(call, resource, asked));
+            if (resource.equals(DynamicConfigs.ALL_BROKERS) && !asked.validateOnly) {
+                applyDefaults(call);
+            }
+        });
+    }
+
+    private void locked(String resource, AdminRequests.Step step) throws ServiceException {
         ReentrantLock lock = locks.get(Math.floorMod(resource.hashCode(), LOCKS));
         lock.lock(); // each holder waits for Raft only until append.timeout
         try {
-            return AdminRequests.attempt(
-                    resource.type() == ConfigResource.Type.TOPIC
-                            ? () -> alterTopic(call, asked)
-                            : () -> alterBrokerOrGroup(call, resource, asked));
+            step.run();
         } finally {
             lock.unlock();
         }
     }
 
     private void alterTopic(CallContext call, Alteration asked) throws ServiceException {
-        Topic topic = topics.recount(access.require(call, asked.name));
-        LogCatalog.authorize(call, ServiceOperation.ALTER, topic.series(), 0);
-        Map<String, String> before = TopicConfigs.of(logs, topic);
-        Map<String, String> after = edited(schemas.topic(), before, asked);
-        String attributes = TopicConfigs.toAttributes(after);
-        if (!asked.validateOnly) {
-            Set<String> named = asked.edits.stream().map(Edit::name).collect(Collectors.toSet());
-            logs.configure(
-                    call.withRequest(after::toString),
-                    topic.series(),
-                    TopicConfigs.changes(before, after, named),
-                    attributes);
-        }
+        Set<String> named = asked.edits.stream().map(Edit::name).collect(Collectors.toSet());
+        dynamic.runTopicChange(() -> changeTopic(
+                call,
+                access.require(call, asked.name),
+                named,
+                asked.validateOnly,
+                before -> before.with(
+                        edited(schemas.topic(), before.own(), before.inherited(), asked), dynamic.topicDefaults())));
+    }
+
+    /** @param named the settings that all partitions get even if they do not change */
+    void changeTopic(
+            CallContext call,
+            Topic topic,
+            Set<String> named,
+            boolean validateOnly,
+            UnaryOperator<TopicDeclaration> change)
+            throws ServiceException {
+        locked(topic.name(), () -> {
+            LogSeries series = topics.recount(topic).series();
+            LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0);
+            TopicDeclaration before = TopicDeclaration.read(logs, topic);
+            TopicDeclaration after = change.apply(before);
+            String attributes = after.toAttributes(logs.stateVersion());
+            if (!validateOnly) {
+                logs.configure(
+                        call.withRequest(() -> StoredConfigs.decode(attributes).toString()),
+                        series,
+                        TopicConfigs.changes(before.effective(), after.effective(), named),
+                        attributes);
+            }
+        });
     }
 
     private void alterBrokerOrGroup(CallContext call, ConfigResource resource, Alteration asked)
             throws ServiceException {
         AdminRequests.authorizeOnCluster(call, ServiceOperation.CHANGE_CLUSTER);
-        Map<String, String> after = edited(schemas.forType(resource.type()), dynamic.get(resource), asked);
-        String _ =
-                TopicConfigs.toAttributes(DynamicConfigs.asTopicConfigs(after)); // otherwise no topic could be created
+        Map<String, String> after = edited(schemas.forType(resource.type()), dynamic.get(resource), Map.of(), asked);
+        Map<String, String> defaults = DynamicConfigs.asTopicConfigs(after);
+        TopicConfigs.check(defaults); // otherwise no topic could be created
+        if (resource.equals(DynamicConfigs.ALL_BROKERS)) {
+            checkDefaults(defaults);
+        }
         String attributes = StoredConfigs.encode(after);
         if (!asked.validateOnly) {
             dynamic.put(
@@ -155,7 +191,49 @@ final class AlterConfigsApi {
         }
     }
 
-    private static Map<String, String> edited(ConfigSchema schema, Map<String, String> before, Alteration asked) {
+    /** Throws unless the defaults fit the own settings of each topic that inherits them. */
+    private void checkDefaults(Map<String, String> defaults) {
+        for (Topic topic : changedBy(defaults)) {
+            TopicDeclaration before = TopicDeclaration.read(logs, topic);
+            try {
+                String _ = before.with(before.own(), defaults).toAttributes(logs.stateVersion());
+            } catch (InvalidConfigurationException e) {
+                throw new InvalidConfigurationException(
+                        "the defaults do not fit topic '" + topic.name() + "': " + e.getMessage(), e);
+            }
+        }
+    }
+
+    /** Gives the topics the current defaults, in one entry each. If this fails halfway, the client's next attempt does the rest. */
+    private void applyDefaults(CallContext call) {
+        dynamic.awaitTopicChanges();
+        UnaryOperator<TopicDeclaration> inherit = before -> before.with(before.own(), dynamic.topicDefaults());
+        ApiError error = changedBy(dynamic.topicDefaults()).stream()
+                .gather(Gatherers.mapConcurrent(
+                        AdminRequests.CONCURRENT_CHANGES,
+                        (Topic topic) ->
+                                AdminRequests.attempt(() -> changeTopic(call, topic, Set.of(), false, inherit))))
+                .filter(each -> each.isFailure() && !each.is(Errors.UNKNOWN_TOPIC_OR_PARTITION))
+                .findFirst()
+                .orElse(ApiError.NONE);
+        if (error.isFailure()) {
+            throw error.error()
+                    .exception("the defaults are stored, but some topics do not have them yet, so repeat the request: "
+                            + error.message());
+        }
+    }
+
+    private List<Topic> changedBy(Map<String, String> defaults) {
+        return topics.list()
+                .filter(topic -> {
+                    TopicDeclaration now = TopicDeclaration.read(logs, topic);
+                    return !now.with(now.own(), defaults).equals(now);
+                })
+                .toList();
+    }
+
+    private static Map<String, String> edited(
+            ConfigSchema schema, Map<String, String> before, Map<String, String> inherited, Alteration asked) {
         Map<String, String> configs = new TreeMap<>(asked.replace ? Map.of() : before);
         Set<String> seen = new HashSet<>();
         for (Edit edit : asked.edits) {
@@ -170,7 +248,9 @@ final class AlterConfigsApi {
                 case SET -> configs.put(edit.name, schema.normalize(edit.name, edit.value));
                 // Also for unknown names: MirrorMaker deletes each setting that has its default in an older Kafka.
                 case DELETE -> configs.remove(edit.name);
-                case APPEND, SUBTRACT -> configs.put(edit.name, editedList(schema, configs, edit));
+                case APPEND, SUBTRACT ->
+                    configs.put(
+                            edit.name, editedList(schema, configs.containsKey(edit.name) ? configs : inherited, edit));
             }
         }
         return configs;

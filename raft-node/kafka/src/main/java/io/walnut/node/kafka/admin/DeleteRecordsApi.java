@@ -73,8 +73,9 @@ final class DeleteRecordsApi {
         String name = topics.logName(topic, partition);
         call.authorize(ServiceOperation.TRIM, name);
         LogInfo log = logs.find(name).orElseThrow(Errors.UNKNOWN_TOPIC_OR_PARTITION::exception);
-        if (TopicConfigs.onlyCompacts(
-                TopicConfigs.of(logs, topics.find(topic).orElseThrow(Errors.UNKNOWN_TOPIC_OR_PARTITION::exception)))) {
+        if (TopicConfigs.onlyCompacts(TopicDeclaration.read(
+                        logs, topics.find(topic).orElseThrow(Errors.UNKNOWN_TOPIC_OR_PARTITION::exception))
+                .effective())) {
             throw Errors.POLICY_VIOLATION.exception();
         }
         long before = offset == DeleteRecordsRequest.HIGH_WATERMARK ? log.endOffset() : offset;

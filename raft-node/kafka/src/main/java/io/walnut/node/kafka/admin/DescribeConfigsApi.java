@@ -81,8 +81,10 @@ final class DescribeConfigsApi {
     /** Returns the overrides in the order of their precedence. */
     private List<Overrides> overrides(CallContext call, ConfigResource resource) throws ServiceException {
         if (resource.type() == ConfigResource.Type.TOPIC) {
-            return List.of(new Overrides(
-                    ConfigSource.TOPIC_CONFIG, TopicConfigs.of(logs, access.require(call, resource.name()))));
+            var topic = TopicDeclaration.read(logs, access.require(call, resource.name()));
+            return List.of(
+                    new Overrides(ConfigSource.TOPIC_CONFIG, topic.own()),
+                    new Overrides(ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, topic.inherited()));
         }
         AdminRequests.authorizeOnCluster(call, ServiceOperation.STATUS);
         if (resource.type() == ConfigResource.Type.GROUP) {

@@ -13,6 +13,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.server.config.ServerTopicConfigSynonyms;
@@ -27,6 +29,9 @@ public final class DynamicConfigs {
 
     private final LogCatalog logs;
 
+    /** Held for reading while a topic is created or altered, so that a change of the defaults can wait for the topics with the old ones. */
+    private final ReadWriteLock topicChanges = new ReentrantReadWriteLock();
+
     public DynamicConfigs(LogCatalog logs) {
         this.logs = logs;
     }
@@ -36,9 +41,25 @@ public final class DynamicConfigs {
         return get(new ConfigResource(ConfigResource.Type.GROUP, groupId));
     }
 
-    /** Returns the settings that a new topic inherits from the defaults of all brokers, as a new map. */
+    /** Returns the settings that topics inherit from the defaults of all brokers, as a new map. */
     Map<String, String> topicDefaults() {
         return asTopicConfigs(get(ALL_BROKERS));
+    }
+
+    /** Runs a step that reads the defaults and creates or alters a topic. */
+    void runTopicChange(AdminRequests.Step change) throws ServiceException {
+        topicChanges.readLock().lock();
+        try {
+            change.run();
+        } finally {
+            topicChanges.readLock().unlock();
+        }
+    }
+
+    /** Waits for the changes of topics that have begun. Each of them waits for Raft only until {@code append.timeout}. */
+    void awaitTopicChanges() {
+        topicChanges.writeLock().lock();
+        topicChanges.writeLock().unlock();
     }
 
     static Map<String, String> asTopicConfigs(Map<String, String> brokerConfigs) {

@@ -106,16 +106,13 @@ final class MetadataApi {
         if (asked.includeClusterAuthorizedOperations()) {
             response.setClusterAuthorizedOperations(ClusterInfoApi.authorizedOperations(call));
         }
-        List<Integer> offline = view.replicas().stream()
-                .filter(id -> response.brokers().find(id) == null)
-                .toList();
         for (Found each : found) {
             var entry = new MetadataResponseTopic()
                     .setName(each.name)
                     .setTopicId(each.id)
                     .setErrorCode(each.error.code());
             if (each.topic != null) {
-                entry.setPartitions(partitions(each.topic, view, offline));
+                entry.setPartitions(partitions(each.topic, view));
                 if (asked.includeTopicAuthorizedOperations()) {
                     entry.setTopicAuthorizedOperations(TopicAccess.authorizedOperations(call, each.topic));
                 }
@@ -263,7 +260,12 @@ final class MetadataApi {
         return limited;
     }
 
-    private static List<MetadataResponsePartition> partitions(Topic topic, Brokers.View view, List<Integer> offline) {
+    private List<MetadataResponsePartition> partitions(Topic topic, Brokers.View view) {
+        List<Integer> replicas = view.replicasFor(topics.replicationFactor(topic.name()));
+        List<Integer> inSync = replicas.stream().filter(view.inSync()::contains).toList();
+        List<Integer> offline = replicas.stream()
+                .filter(id -> view.nodes().stream().noneMatch(node -> node.id() == id))
+                .toList();
         int leaderId = view.leader().map(Node::id).orElse(MetadataResponse.NO_LEADER_ID);
         Errors error = view.leader().isPresent() ? Errors.NONE : Errors.LEADER_NOT_AVAILABLE;
         return IntStream.range(0, topic.partitions())
@@ -272,8 +274,8 @@ final class MetadataApi {
                         .setErrorCode(error.code())
                         .setLeaderId(leaderId)
                         .setLeaderEpoch(view.leaderEpoch())
-                        .setReplicaNodes(view.replicas())
-                        .setIsrNodes(view.inSync())
+                        .setReplicaNodes(replicas)
+                        .setIsrNodes(inSync)
                         .setOfflineReplicas(offline))
                 .toList();
     }

@@ -1,6 +1,7 @@
 package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.broker.Brokers;
+import io.walnut.node.kafka.topic.StoredConfigs;
 import io.walnut.node.kafka.topic.Topic;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.CallContext;
@@ -11,19 +12,20 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSeries;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.InvalidPartitionsException;
 import org.apache.kafka.common.errors.InvalidReplicaAssignmentException;
-import org.apache.kafka.common.errors.InvalidReplicationFactorException;
 import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.message.CreatePartitionsRequestData.CreatePartitionsTopic;
 import org.apache.kafka.common.message.CreatePartitionsResponseData;
 import org.apache.kafka.common.message.CreatePartitionsResponseData.CreatePartitionsTopicResult;
+import org.apache.kafka.common.message.CreateTopicsRequestData.CreatableReplicaAssignment;
 import org.apache.kafka.common.message.CreateTopicsRequestData.CreatableTopic;
 import org.apache.kafka.common.message.CreateTopicsResponseData;
 import org.apache.kafka.common.message.CreateTopicsResponseData.CreatableTopicConfigs;
@@ -83,8 +85,8 @@ final class TopicChangeApi {
         var response = new CreateTopicsResponseData();
         response.topics().addAll(AdminRequests.concurrently(asked, topic -> {
             var result = new CreatableTopicResult().setName(topic.name());
-            ApiError error = AdminRequests.attempt(
-                    () -> createTopic(call, topic, request.data().validateOnly(), result));
+            ApiError error = AdminRequests.attempt(() -> dynamic.runTopicChange(
+                    () -> createTopic(call, topic, request.data().validateOnly(), result)));
             return result.setErrorCode(error.error().code()).setErrorMessage(error.message());
         }));
         return new CreateTopicsResponse(response);
@@ -101,10 +103,15 @@ final class TopicChangeApi {
         org.apache.kafka.common.internals.Topic.validate(name);
         int count = partitionCount(asked);
         checkPartitions(count, 1);
-        checkReplicas(asked);
-        Map<String, String> configs = dynamic.topicDefaults();
-        asked.configs().forEach(config -> configs.put(config.name(), schema.normalize(config.name(), config.value())));
-        String attributes = TopicConfigs.toAttributes(configs);
+        int factor = replicationFactor(asked);
+        Map<String, String> own = new HashMap<>();
+        asked.configs().forEach(config -> own.put(config.name(), schema.normalize(config.name(), config.value())));
+        var declared = new TopicDeclaration(own, Map.of(), true, factor).with(own, dynamic.topicDefaults());
+        Map<String, String> configs = declared.effective();
+        if (!validateOnly) {
+            logs.requireSeries(); // first, because the attributes depend on the version
+        }
+        String attributes = declared.toAttributes(logs.stateVersion());
         if (validateOnly) {
             LogCatalog.authorize(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0);
         } else {
@@ -116,17 +123,19 @@ final class TopicChangeApi {
                     attributes);
             result.setTopicId(topics.id(first));
         }
-        result.setNumPartitions(count)
-                .setReplicationFactor((short) brokers.view(false).replicas().size());
+        result.setNumPartitions(count).setReplicationFactor((short) brokers.view(false)
+                .replicasFor(StoredConfigs.replicationFactor(attributes))
+                .size());
         for (CreatableTopicConfigs entry : defaultEntries) {
             String value = configs.get(entry.name());
+            ConfigSource source = own.containsKey(entry.name())
+                    ? ConfigSource.TOPIC_CONFIG
+                    : ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;
             result.configs()
                     .add(
                             value == null
                                     ? entry
-                                    : entry.duplicate()
-                                            .setValue(value)
-                                            .setConfigSource(ConfigSource.TOPIC_CONFIG.id()));
+                                    : entry.duplicate().setValue(value).setConfigSource(source.id()));
         }
     }
 
@@ -139,11 +148,12 @@ final class TopicChangeApi {
                 : topic.numPartitions();
     }
 
-    /** Every member stores every partition, so a well-formed replication factor or assignment has no effect. */
-    private static void checkReplicas(CreatableTopic topic) {
-        if (topic.replicationFactor() < 1 && topic.replicationFactor() != CreateTopicsRequest.NO_REPLICATION_FACTOR) {
-            throw new InvalidReplicationFactorException(
-                    "the replication factor is " + topic.replicationFactor() + "; expected -1, or at least 1");
+    /** Returns the factor that the topic is to report, or 0 if the client leaves it to the cluster. */
+    private static int replicationFactor(CreatableTopic topic) {
+        if (topic.assignments().isEmpty()) {
+            return topic.replicationFactor() == CreateTopicsRequest.NO_REPLICATION_FACTOR
+                    ? 0
+                    : ReassignmentApi.checkFactor(topic.replicationFactor());
         }
         for (int partition = 0; partition < topic.assignments().size(); partition++) {
             if (topic.assignments().find(partition) == null) {
@@ -151,6 +161,9 @@ final class TopicChangeApi {
                         "the assignment lacks partition " + partition + "; expected consecutive numbers from 0");
             }
         }
+        return ReassignmentApi.factorOf(topic.assignments().stream()
+                .map(CreatableReplicaAssignment::brokerIds)
+                .toList());
     }
 
     CreatePartitionsResponse grow(CallContext call, CreatePartitionsRequest request) {

@@ -13,9 +13,7 @@ import static org.apache.kafka.common.config.TopicConfig.REMOTE_LOG_STORAGE_ENAB
 import static org.apache.kafka.common.config.TopicConfig.RETENTION_BYTES_CONFIG;
 import static org.apache.kafka.common.config.TopicConfig.RETENTION_MS_CONFIG;
 
-import io.walnut.node.kafka.topic.StoredConfigs;
-import io.walnut.node.kafka.topic.Topic;
-import io.walnut.node.service.LogCatalog;
+import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -57,8 +55,8 @@ final class TopicConfigs {
 
     private TopicConfigs() {}
 
-    /** Checks that the settings of a topic fit together, and returns the attributes for its first log. */
-    static String toAttributes(Map<String, String> configs) {
+    /** Checks that the settings of a topic fit together. */
+    static void check(Map<String, String> configs) {
         if (archives(configs) && cleanupPolicy(configs).contains(CLEANUP_POLICY_COMPACT)) {
             throw new InvalidConfigurationException(
                     "a compacted topic cannot be archived; remove remote.storage.enable, or change cleanup.policy");
@@ -72,7 +70,6 @@ final class TopicConfigs {
         } catch (ConfigException e) {
             throw new InvalidConfigurationException(e.getMessage(), e);
         }
-        return StoredConfigs.encode(configs);
     }
 
     static boolean onlyCompacts(Map<String, String> configs) {
@@ -120,10 +117,9 @@ final class TopicConfigs {
         return changes;
     }
 
-    /** Returns the settings of a topic that are not defaults. */
-    static Map<String, String> of(LogCatalog logs, Topic topic) {
-        Map<Setting, Long> actual = logs.storageSettings(topic.firstLogId());
-        Map<String, String> configs = StoredConfigs.decode(logs.attributes(topic.firstLogId()));
+    /** Returns the stored settings of a topic, with the changes that other protocols have made to its first log. */
+    static Map<String, String> inEffect(Map<String, String> stored, Map<Setting, Long> actual) {
+        Map<String, String> configs = new HashMap<>(stored);
         List<String> policy = cleanupPolicy(configs);
         boolean compacts = actual.getOrDefault(Setting.COMPACT_BY_KEY, 0L) != 0;
         boolean limited =
@@ -145,7 +141,7 @@ final class TopicConfigs {
             }
             String name = Objects.requireNonNull(NAMES.get(setting));
             if (value == 0) {
-                configs.remove(name);
+                configs.put(name, unset(setting)); // otherwise a default of the brokers would replace it
             } else if (setting == Setting.COMPRESSION) {
                 configs.put(name, value == LZ4 ? "lz4" : "zstd");
             } else {
@@ -153,6 +149,17 @@ final class TopicConfigs {
             }
         });
         return configs;
+    }
+
+    /** Returns Kafka's value for a setting that is 0 in a log. */
+    private static String unset(Setting setting) {
+        return switch (setting) {
+            case COMPRESSION -> "producer";
+            case MIN_COMPACTION_LAG_MS -> "0";
+            case KEEP_DELETES_MS -> Long.toString(LogPolicy.NONE.effectiveKeepDeletesMs());
+            case KEEP_LOCAL_MS, KEEP_LOCAL_BYTES -> "-2";
+            default -> "-1";
+        };
     }
 
     private static boolean archives(Map<String, String> configs) {

@@ -8,6 +8,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import org.apache.kafka.common.Node;
 
 /** Describes the cluster in Kafka's terms: each member is a broker, and the Raft leader leads every partition. Thread-safe. */
@@ -40,6 +42,25 @@ public final class Brokers implements AutoCloseable {
             nodes = nodes.stream().sorted(Comparator.comparingInt(Node::id)).toList();
             replicas = replicas.stream().sorted().toList();
             inSync = inSync.stream().sorted().toList();
+        }
+
+        /**
+         * Returns the replicas that a topic reports: the leader and the first other voters, or all voters for the factor 0. If there are too
+         * few voters, unused ids stand for the missing brokers.
+         */
+        public List<Integer> replicasFor(int factor) {
+            if (factor == 0) {
+                return replicas;
+            }
+            Set<Integer> chosen = new TreeSet<>();
+            leader.map(Node::id).ifPresent(chosen::add);
+            for (int i = 0; i < replicas.size() && chosen.size() < factor; i++) {
+                chosen.add(replicas.get(i));
+            }
+            for (int missing = 1; chosen.size() < factor; missing++) {
+                chosen.add(BrokerIds.of("missing-" + missing));
+            }
+            return List.copyOf(chosen);
         }
     }
 

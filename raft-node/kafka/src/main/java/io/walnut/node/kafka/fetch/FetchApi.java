@@ -58,6 +58,10 @@ public final class FetchApi {
                 .filter(node -> rack.equals(node.rack()))
                 .map(Node::id)
                 .filter(view.inSync()::contains)
+                // The Java client comes back for ever if it is sent to a broker that is not among the replicas.
+                .filter(id -> request.body().data().topics().stream()
+                        .allMatch(topic -> view.replicasFor(topics.replicationFactor(topic.topic()))
+                                .contains(id)))
                 .toList();
         return !view.isLeader() || near.isEmpty() || near.contains(view.selfId())
                 ? OptionalInt.empty()

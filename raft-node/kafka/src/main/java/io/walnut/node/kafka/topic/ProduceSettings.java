@@ -13,7 +13,7 @@ public record ProduceSettings(boolean logAppendTime, int maxMessageBytes) {
     static final ProduceSettings DEFAULT = new ProduceSettings(false, Integer.MAX_VALUE);
 
     static ProduceSettings of(String attributes) {
-        if (attributes.isEmpty()) {
+        if (!attributes.contains("message.")) { // a part of both names; saves decoding for each request
             return DEFAULT;
         }
         Map<String, String> stored = StoredConfigs.decode(attributes);

@@ -7,7 +7,14 @@ import org.apache.kafka.common.errors.InvalidConfigurationException;
 
 /** Stores Kafka's settings in the attributes of a log, as lines of the form {@code name=value} that are sorted by name. */
 public final class StoredConfigs {
+    public static final String REPLICATION_FACTOR = "walnut.replication-factor";
+
     private StoredConfigs() {}
+
+    /** Returns the replication factor that was declared for a topic, or 0. */
+    public static int replicationFactor(String attributes) {
+        return Integer.parseInt(decode(attributes).getOrDefault(REPLICATION_FACTOR, "0"));
+    }
 
     /** Throws an {@link InvalidConfigurationException} if the settings cannot be stored. */
     public static String encode(Map<String, String> configs) {

@@ -100,10 +100,19 @@ public final class Topics {
 
     /** Returns the settings that apply to a topic's producers, or the defaults if there is no such topic. */
     public ProduceSettings produceSettings(String topic) {
+        return ProduceSettings.of(attributes(topic));
+    }
+
+    /** Returns the replication factor that was declared for a topic; 0 if there is none, or no such topic. */
+    public int replicationFactor(String topic) {
+        return StoredConfigs.replicationFactor(attributes(topic));
+    }
+
+    private String attributes(String topic) {
         return logs.find(partitionLog(topic, 0))
                 .or(() -> logs.find(topic))
-                .map(first -> ProduceSettings.of(logs.attributes(first.id())))
-                .orElse(ProduceSettings.DEFAULT);
+                .map(first -> logs.attributes(first.id()))
+                .orElse("");
     }
 
     /** Returns all topics, lazily. Takes time linear in the number of logs. */

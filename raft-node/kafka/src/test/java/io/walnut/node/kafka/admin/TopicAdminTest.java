@@ -24,6 +24,7 @@ import org.apache.kafka.clients.admin.AlterConfigOp.OpType;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.CreateTopicsOptions;
 import org.apache.kafka.clients.admin.DeletedRecords;
+import org.apache.kafka.clients.admin.NewPartitionReassignment;
 import org.apache.kafka.clients.admin.NewPartitions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
@@ -37,7 +38,9 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
 import org.apache.kafka.common.errors.InvalidPartitionsException;
+import org.apache.kafka.common.errors.InvalidReplicaAssignmentException;
 import org.apache.kafka.common.errors.InvalidTopicException;
+import org.apache.kafka.common.errors.NoReassignmentInProgressException;
 import org.apache.kafka.common.errors.OffsetOutOfRangeException;
 import org.apache.kafka.common.errors.PolicyViolationException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
@@ -80,7 +83,7 @@ class TopicAdminTest {
         assertThat(topic.topicId()).isEqualTo(id);
         assertThat(topic.partitions()).hasSize(3).allSatisfy(partition -> {
             assertThat(partition.leader().port()).isEqualTo(cluster.port(cluster.leader(), "kafka"));
-            assertThat(partition.replicas()).hasSize(3);
+            assertThat(partition.replicas()).containsExactly(partition.leader());
         });
         assertFails(create("life", 3, Map.of()), TopicExistsException.class);
 
@@ -221,14 +224,7 @@ class TopicAdminTest {
     @Test
     void alterConfigsAtAFollowerReplacesAllSettings() throws Exception {
         create("replaced", 1, Map.of("retention.ms", "60000")).get();
-        var config =
-                new AlterConfigsRequest.Config(List.of(new AlterConfigsRequest.ConfigEntry("retention.bytes", "4096")));
-        try (RawConnection follower = follower()) {
-            var request = new AlterConfigsRequest.Builder(Map.of(topic("replaced"), config), false).build((short) 0);
-            assertThat(follower.call(request, AlterConfigsResponse.class).errorCounts())
-                    .containsOnlyKeys(Errors.NONE);
-        }
-
+        replace(topic("replaced"), Map.of("retention.bytes", "4096"));
         assertThat(overrides(topic("replaced"))).isEqualTo(Map.of("retention.bytes", "4096"));
         assertThat(settings("replaced/0").maxAgeMs()).isZero();
         assertThat(settings("replaced/0").maxBytes()).isEqualTo(4096);
@@ -263,15 +259,99 @@ class TopicAdminTest {
         alter(broker, OpType.SET, "background.threads", "9").get();
         create("heir", 1, Map.of()).get();
         Map<String, String> reported = overrides(broker);
+        assertThat(settings("heir/0").maxAgeMs()).isEqualTo(70_000);
         alter(DynamicConfigs.ALL_BROKERS, OpType.DELETE, "log.retention.ms", "").get();
 
         assertThat(reported)
                 .containsAllEntriesOf(
                         Map.of("log.retention.ms", "70000", "background.threads", "9", "num.partitions", "4"));
-        assertThat(settings("heir/0").maxAgeMs()).isEqualTo(70_000);
+        assertThat(settings("heir/0").maxAgeMs()).isZero();
         assertThat(overrides(DynamicConfigs.ALL_BROKERS)).isEmpty();
         assertFails(alter(broker, OpType.SET, "num.partitions", "2"), InvalidConfigurationException.class);
         assertFails(alter(broker, OpType.SET, "ssl.client.auth", "required"), InvalidConfigurationException.class);
+    }
+
+    @Test
+    void defaultsApplyWhereverATopicHasNoSettingOfItsOwn() throws Exception {
+        create("follows", 2, Map.of()).get();
+        create("differs", 1, Map.of("retention.ms", "800000")).get();
+        cluster.walnut().createLog("foreign");
+        replace(DynamicConfigs.ALL_BROKERS, Map.of("log.retention.ms", "700000", "compression.type", "lz4"));
+        try {
+            assertThat(settings("follows/1").maxAgeMs()).isEqualTo(700_000);
+            assertThat(settings("differs/0").maxAgeMs()).isEqualTo(800_000);
+            alter(topic("foreign"), OpType.DELETE, "retention.ms", "").get();
+            assertThat(settings("foreign").maxAgeMs()).isZero();
+
+            alter(topic("differs"), OpType.DELETE, "retention.ms", "").get();
+            replace(topic("follows"), Map.of("compression.type", "zstd"));
+            replace(topic("follows"), Map.of());
+            for (String name : List.of("follows", "differs")) {
+                assertThat(settings(name + "/0").maxAgeMs()).isEqualTo(700_000);
+                assertThat(settings(name + "/0").compression()).isEqualTo(LogSettings.Compression.LZ4);
+                assertThat(changed(topic(name)))
+                        .hasSize(2)
+                        .allMatch(entry -> entry.source() == ConfigEntry.ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG);
+            }
+
+            cluster.walnut().alter("differs/0", LogSettings.UNCHANGED.withMaxAge(Duration.ZERO));
+            alter(DynamicConfigs.ALL_BROKERS, OpType.SET, "log.retention.ms", "900000")
+                    .get();
+            assertThat(settings("follows/1").maxAgeMs()).isEqualTo(900_000);
+            assertThat(settings("differs/0").maxAgeMs()).isZero();
+        } finally {
+            replace(DynamicConfigs.ALL_BROKERS, Map.of());
+        }
+    }
+
+    @Test
+    void aDefaultThatDoesNotFitATopicIsRefused() throws Exception {
+        create("lagging", 1, Map.of("min.compaction.lag.ms", "9")).get();
+        assertFails(
+                alter(DynamicConfigs.ALL_BROKERS, OpType.SET, "log.cleaner.max.compaction.lag.ms", "8"),
+                InvalidConfigurationException.class);
+        assertThat(overrides(DynamicConfigs.ALL_BROKERS)).isEmpty();
+    }
+
+    @Test
+    void aStateThatCanBeRolledBackStoresOnlyKafkasSettings() {
+        var old = new TopicDeclaration(Map.of("retention.ms", "1"), Map.of(), false, 2);
+        assertThat(old.with(Map.of(), Map.of("retention.ms", "7", "retention.bytes", "8"))
+                        .toAttributes(3))
+                .isEqualTo("retention.ms=7\n");
+    }
+
+    @Test
+    void theReplicationFactorReadsBackAsDeclared() throws Exception {
+        for (int factor : List.of(-1, 2, 5)) {
+            String name = "factor" + factor;
+            int expected = factor < 0 ? 3 : factor;
+            assertThat(admin.createTopics(List.of(new NewTopic(name, 1, (short) factor)))
+                            .replicationFactor(name)
+                            .get())
+                    .isEqualTo(expected);
+            replace(topic(name), Map.of());
+            grow(name, 2).get();
+            assertReplicas(name, expected);
+            assertThat(overrides(topic(name))).isEmpty();
+        }
+        admin.createTopics(List.of(new NewTopic("placed", Map.of(0, List.of(2, 3)))))
+                .all()
+                .get();
+        assertReplicas("placed", 2);
+    }
+
+    @Test
+    void aReassignmentChangesOnlyTheReportedFactor() throws Exception {
+        cluster.walnut().createLog("moved/0", LogSettings.KEEP_ALL.withMaxAge(Duration.ofDays(1)));
+        LogSettings before = settings("moved/0");
+        assertReplicas("moved", 3);
+        reassign(0, List.of(1, 2)).get();
+        assertFails(reassign(0, List.of(1, 1, 2)), InvalidReplicaAssignmentException.class);
+        assertFails(reassign(1, List.of(1)), UnknownTopicOrPartitionException.class);
+        assertFails(reassign(0, List.of()), NoReassignmentInProgressException.class);
+        assertReplicas("moved", 2);
+        assertThat(settings("moved/0")).isEqualTo(before);
     }
 
     @Test
@@ -355,11 +435,43 @@ class TopicAdminTest {
                 .all();
     }
 
+    /** Cancels the reassignment if there are no replicas. */
+    private static KafkaFuture<Void> reassign(int partition, List<Integer> replicas) {
+        return admin.alterPartitionReassignments(Map.of(
+                        new TopicPartition("moved", partition),
+                        replicas.isEmpty() ? Optional.empty() : Optional.of(new NewPartitionReassignment(replicas))))
+                .all();
+    }
+
+    private static void assertReplicas(String topic, int count) throws Exception {
+        assertThat(describe(topic).get().partitions())
+                .allSatisfy(partition -> assertThat(partition.replicas())
+                        .hasSize(count)
+                        .doesNotHaveDuplicates()
+                        .contains(partition.leader())
+                        .containsAll(partition.isr()));
+    }
+
+    private static void replace(ConfigResource resource, Map<String, String> values) throws IOException {
+        var config = new AlterConfigsRequest.Config(values.entrySet().stream()
+                .map(each -> new AlterConfigsRequest.ConfigEntry(each.getKey(), each.getValue()))
+                .toList());
+        try (RawConnection follower = follower()) {
+            var request = new AlterConfigsRequest.Builder(Map.of(resource, config), false).build((short) 0);
+            assertThat(follower.call(request, AlterConfigsResponse.class).errorCounts())
+                    .containsOnlyKeys(Errors.NONE);
+        }
+    }
+
     private static Map<String, String> overrides(ConfigResource resource) throws Exception {
+        return changed(resource).stream().collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
+    }
+
+    private static List<ConfigEntry> changed(ConfigResource resource) throws Exception {
         return admin.describeConfigs(List.of(resource)).all().get().values().stream()
                 .flatMap(config -> config.entries().stream())
                 .filter(entry -> !entry.isDefault())
-                .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
+                .toList();
     }
 
     private static KafkaFuture<Uuid> create(String name, int partitions, Map<String, String> configs) {

@@ -19,6 +19,7 @@ import io.walnut.client.StoredRecord;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.raft.LoopbackCluster;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -26,8 +27,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.NewPartitionReassignment;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -39,6 +42,7 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.requests.FetchRequest;
 import org.apache.kafka.common.requests.FetchResponse;
+import org.apache.kafka.common.utils.Utils;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -199,6 +203,62 @@ class FetchApiTest {
                     .extracting(ConsumerRecord::value)
                     .containsExactly("kept");
             assertThat(consumer.position(partition)).isEqualTo(2);
+        }
+    }
+
+    private void abort(String value) throws Exception {
+        try (var producer = cluster.producer(Map.of("transactional.id", topic))) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(topic, 0, "k", value)).get();
+            producer.abortTransaction();
+        }
+    }
+
+    /** Reads to the end of the log like kafka-go, which takes control records for messages. */
+    private List<String> readWithMarkers(int version) throws IOException {
+        List<String> values = new ArrayList<>();
+        try (var node = new RawConnection(cluster.port(cluster.leader(), "kafka"))) {
+            for (long next = 0; next < cluster.walnut().describe(log).endOffset(); ) {
+                long from = next;
+                node.send(new FetchRequest(fetch(topic, from, 1).setMinBytes(1).setMaxWaitMs(60_000), (short) version));
+                for (var batch : FetchResponse.recordsOrFail(fetched(node)).batches()) {
+                    batch.ensureValid();
+                    assertThat(batch.countOrNull()).isPositive();
+                    Streams.stream(batch)
+                            .filter(each -> each.offset() >= from)
+                            .forEach(each -> values.add(batch.isControlBatch() ? "marker" : Utils.utf8(each.value())));
+                    next = batch.nextOffset();
+                }
+                assertThat(next).isGreaterThan(from);
+            }
+        }
+        return values;
+    }
+
+    @Test
+    void aClientThatShowsMarkersCrossesAllGapsWithoutSeeingOne() throws Exception {
+        cluster.walnut().alter(log, LogSettings.UNCHANGED.withCompactByKey(true));
+        abort("first");
+        assertThat(readWithMarkers(10)).isEmpty();
+        append("a");
+        cluster.walnut().append(log, Record.of(bytes("k"), bytes("replaced")));
+        cluster.walnut().append(log, Record.of(bytes("k"), bytes("b")));
+        cluster.walnut().compact(log);
+        abort("last");
+        assertThat(readWithMarkers(10)).containsExactly("a", "b");
+        assertThat(readWithMarkers(11)).containsExactly("a", "b", "marker");
+    }
+
+    @Test
+    void aConsumerIsNotSentToABrokerThatIsNoReplica() throws Exception {
+        try (var admin = cluster.admin(Map.of());
+                var consumer = consumer(Map.of("client.rack", "rack" + follower()))) {
+            admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(List.of(1)))))
+                    .all()
+                    .get();
+            append("a");
+            assertThat(KafkaCluster.poll(consumer, 1)).hasSize(1);
         }
     }
 

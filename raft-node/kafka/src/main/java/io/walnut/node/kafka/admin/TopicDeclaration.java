@@ -1,0 +1,85 @@
+package io.walnut.node.kafka.admin;
+
+import io.walnut.node.kafka.topic.StoredConfigs;
+import io.walnut.node.kafka.topic.Topic;
+import io.walnut.node.service.LogCatalog;
+import io.walnut.wal.logs.StateVersion;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * What clients have declared for a topic. Tools such as Terraform undo whatever differs from their own description, so it must read back
+ * unchanged.
+ *
+ * @param own the settings of the topic itself
+ * @param inherited the defaults of all brokers that are in effect for the other settings
+ * @param inheritsAll false for a log of another protocol and a topic of an earlier state version, whose records a new default must not
+ *     remove. Such a topic inherits only the settings that a client has deleted
+ * @param replicationFactor 0 if none was declared
+ */
+record TopicDeclaration(
+        Map<String, String> own, Map<String, String> inherited, boolean inheritsAll, int replicationFactor) {
+    private static final String INHERITED = "walnut.inherited";
+    private static final String INHERITS_ALL = "walnut.inherits-all";
+
+    TopicDeclaration {
+        own = Map.copyOf(own);
+        inherited = Map.copyOf(inherited);
+    }
+
+    static TopicDeclaration read(LogCatalog logs, Topic topic) {
+        String attributes = logs.attributes(topic.firstLogId());
+        Map<String, String> stored = StoredConfigs.decode(attributes);
+        Map<String, String> own = TopicConfigs.inEffect(stored, logs.storageSettings(topic.firstLogId()));
+        own.keySet().removeIf(name -> name.startsWith("walnut."));
+        Map<String, String> inherited = new TreeMap<>();
+        for (String name : ConfigSchema.items(stored.getOrDefault(INHERITED, ""))) {
+            String value = stored.get(name);
+            if (value != null && own.remove(name, value)) { // unless another protocol has changed it
+                inherited.put(name, value);
+            }
+        }
+        return new TopicDeclaration(
+                own, inherited, stored.containsKey(INHERITS_ALL), StoredConfigs.replicationFactor(attributes));
+    }
+
+    /** Replaces the topic's own settings, and takes the others from these defaults. */
+    TopicDeclaration with(Map<String, String> settings, Map<String, String> defaults) {
+        Map<String, String> taken = new TreeMap<>(defaults);
+        taken.keySet().removeAll(settings.keySet());
+        if (!inheritsAll) {
+            taken.keySet().retainAll(effective().keySet());
+        }
+        return new TopicDeclaration(settings, taken, inheritsAll, replicationFactor);
+    }
+
+    TopicDeclaration withReplicationFactor(int factor) {
+        return new TopicDeclaration(own, inherited, inheritsAll, factor);
+    }
+
+    /** Returns the own and the inherited settings, as a new map. */
+    Map<String, String> effective() {
+        Map<String, String> configs = new TreeMap<>(inherited);
+        configs.putAll(own);
+        return configs;
+    }
+
+    /** Checks that the settings fit together, and returns the attributes for the topic's first log. */
+    String toAttributes(int stateVersion) {
+        Map<String, String> lines = effective();
+        TopicConfigs.check(lines);
+        if (stateVersion >= StateVersion.TOPIC_DECLARATIONS) {
+            if (!inherited.isEmpty()) {
+                lines.put(INHERITED, String.join(",", new TreeSet<>(inherited.keySet())));
+            }
+            if (inheritsAll) {
+                lines.put(INHERITS_ALL, "true");
+            }
+            if (replicationFactor > 0) {
+                lines.put(StoredConfigs.REPLICATION_FACTOR, Integer.toString(replicationFactor));
+            }
+        }
+        return StoredConfigs.encode(lines);
+    }
+}
