@@ -90,6 +90,11 @@ public final class ArchiveIndex {
         return table.needsSweep(nowMs, delayMs);
     }
 
+    /** Returns the highest id that a command has used or barred. */
+    public PackId barred() {
+        return table.barred();
+    }
+
     /** Returns whether neither this state nor any later one has the pack. */
     public boolean mayDelete(PackId id) {
         return table.mayDelete(id);

@@ -126,6 +126,10 @@ final class PackTable {
         return Optional.empty();
     }
 
+    synchronized PackId barred() {
+        return barred;
+    }
+
     synchronized boolean mayDelete(PackId id) {
         return id.compareTo(barred) <= 0 && !packs.containsKey(id);
     }

@@ -49,6 +49,9 @@ public final class StateVersion {
     /** The attributes of a topic have more than Kafka's settings. Release 0.3.0 would refuse to alter such a topic. */
     public static final int TOPIC_DECLARATIONS = 4;
 
+    /** Every leader records in the object store which pack ids it uses. */
+    public static final int LINEAGE = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 
