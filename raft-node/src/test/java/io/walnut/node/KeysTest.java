@@ -18,6 +18,7 @@ import io.walnut.client.WalnutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
@@ -58,6 +59,33 @@ class KeysTest {
 
     private static Record record(Object key, Object value) {
         return Record.of(bytes(key), bytes(value));
+    }
+
+    @Test
+    void anExpiredKeyIsAbsentBeforeAnyCompaction() throws Exception {
+        walnut.createLog("locks", COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        long token = walnut.append(
+                        "locks",
+                        record("short", "older"),
+                        record("short", "newer").withTimeToLive(Duration.ofMillis(200)),
+                        record("long", 1).withTimeToLive(Duration.ofHours(1)),
+                        record("past", 1).withTime(Instant.EPOCH).withTimeToLive(Duration.ofHours(1)))
+                .token();
+        for (int n = 1; n <= 3; n++) {
+            ReadOptions there = ReadOptions.from(0).at(members.endpoint(n)).after(token);
+            assertThat(walnut.get("locks", bytes("past"), there)).isEmpty();
+            assertThat(walnut.get("locks", bytes("long"), there)).isPresent();
+            Members.await(
+                    "the key has expired",
+                    () -> walnut.get("locks", bytes("short"), there).isEmpty());
+        }
+        for (var condition : List.of(keyAt(bytes("short"), 0), keyAt(bytes("short"), 1), keyAbsent(bytes("long")))) {
+            assertThatThrownBy(() -> walnut.append("locks", condition, record("short", 2)))
+                    .isInstanceOf(WalnutException.KeyMismatch.class);
+        }
+        assertThat(walnut.append("locks", keyAbsent(bytes("short")), record("short", 2))
+                        .firstOffset())
+                .isEqualTo(4);
     }
 
     @Test

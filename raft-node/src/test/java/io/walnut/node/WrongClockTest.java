@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.client.Alarms;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
+import io.walnut.client.ReadOptions;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.raft.transport.wire.PeerCall;
@@ -38,6 +39,26 @@ class WrongClockTest {
 
     private volatile Duration behind = Duration.ZERO;
     private volatile int supportedVersion = 3;
+
+    @Test
+    void keysExpireByTheTimeOfTheClusterAtEveryNode() throws Exception {
+        behind = YEAR;
+        try (Members members = new Members(3);
+                Walnut walnut = Walnut.connect(members.endpoints())) {
+            start(members);
+            byte[] key = {1};
+            var _ = walnut.createLog("locks", LogSettings.KEEP_ALL.withCompactByKey(true));
+            long token = walnut.append("locks", Record.of(key, key).withTimeToLive(Duration.ofHours(1)))
+                    .token();
+            for (int n = 1; n <= 3; n++) {
+                assertThat(walnut.get(
+                                "locks",
+                                key,
+                                ReadOptions.from(0).at(members.endpoint(n)).after(token)))
+                        .isPresent();
+            }
+        }
+    }
 
     @Test
     void aLeaderThatIsAheadUsesTheTimeOfTheOthersFromItsFirstCommandOn() throws Exception {

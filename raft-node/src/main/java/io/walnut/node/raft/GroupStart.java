@@ -1,6 +1,7 @@
 package io.walnut.node.raft;
 
 import com.google.common.base.Throwables;
+import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.health.AccessFilePoll;
 import io.walnut.node.raft.health.AlarmWatch;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
@@ -90,6 +91,7 @@ final class GroupStart {
     private final RaftGroupId groupId;
     private final LostEntryDetector lostEntries;
     private volatile RaftServer.@Nullable Division created;
+    private volatile @Nullable ClusterClock clock;
 
     /** See {@link RaftGroupNode#start(RaftOptions, Consumer)} for the contract. */
     static RaftGroupNode start(RaftOptions options, ReplicatedState state, Consumer<Throwable> onFailure)
@@ -172,6 +174,7 @@ final class GroupStart {
                         .map(TakeoverMark::oldGroup)
                         .orElse(null)));
         interceptors.addAll(members.interceptors());
+        interceptors.add(ExpiryClock.answers(() -> Optional.ofNullable(clock)));
         interceptors.add(AccessFilePoll.answers(options.access()));
         interceptors.add(new UnfinishedTransfers(storage.snapshots().getTmpDir().toPath()));
         SnapshotReceiver receiver = storage.snapshots().receiver();
@@ -225,6 +228,7 @@ final class GroupStart {
                 : null;
         MembershipChanges changes = members.start(leadership::transfer);
         RaftGroupNode node = new RaftGroupNode(this, server, division, leadership, changes, watch, index);
+        clock = node.writes().clock();
         SnapshotTimer snapshotTimer = new SnapshotTimer(
                 options.nodeId(),
                 options.snapshots().everyBytes(),

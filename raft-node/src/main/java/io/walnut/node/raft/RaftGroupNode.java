@@ -46,6 +46,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final RaftServer.Division division;
     private final GroupWrites writes;
     private final GroupReads reads;
+    private final ExpiryClock expiryClock;
     private final Leadership leadership;
     private final GroupSnapshots snapshots;
     private final WalnutStateMachine stateMachine;
@@ -86,6 +87,7 @@ public final class RaftGroupNode implements AutoCloseable {
         this.logs = parts.state instanceof LogsState state ? new LogView(state, storage) : null;
         RequestFailures failures = new RequestFailures(division, () -> watchdog.hasFailed() || closed.get());
         this.writes = new GroupWrites(division, options.maxEntryBytes(), failures, logs);
+        this.expiryClock = new ExpiryClock(division, writes.clock());
         this.reads = new GroupReads(division, parts.applied, watch, storage, failures);
         this.snapshots = new GroupSnapshots(division, stateMachine, storage, parts.freeSpace);
     }
@@ -118,6 +120,10 @@ public final class RaftGroupNode implements AutoCloseable {
 
     public GroupReads reads() {
         return reads;
+    }
+
+    public ExpiryClock expiryClock() {
+        return expiryClock;
     }
 
     /** Returns the named logs as this member has applied them. */

@@ -40,10 +40,10 @@ public final class ClusterClock {
         }
     }
 
-    /** A follower's clock showed {@code clockMs} at some moment between two readings of the leader's monotonic clock. */
+    /** Another member's clock showed {@code clockMs} at some moment between two readings of this one's monotonic clock. */
     public record Report(long clockMs, long askedNanos, long answeredNanos) {
         /** Returns what that clock may show now that is closest to {@code ownMs}, so that a slow answer is no disagreement. */
-        long closestTo(long ownMs, long nowNanos) {
+        public long closestTo(long ownMs, long nowNanos) {
             return Math.clamp(
                     ownMs,
                     clockMs + TimeUnit.NANOSECONDS.toMillis(nowNanos - answeredNanos),

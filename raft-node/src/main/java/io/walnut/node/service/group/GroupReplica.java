@@ -24,6 +24,9 @@ import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.record.BatchView;
+import io.walnut.wal.record.BatchWriter;
+import io.walnut.wal.record.MalformedRecordException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -158,8 +161,9 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     public Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos)
             throws ServiceException {
         try {
-            return keys.newest(log.id(), key, deadlineNanos);
-        } catch (IOException e) {
+            Optional<RecordPage.Run> newest = keys.newest(log.id(), key, deadlineNanos);
+            return newest.isPresent() && hasExpired(newest.get()) ? Optional.empty() : newest;
+        } catch (IOException | MalformedRecordException e) {
             throw keysUnreadable(log, e);
         } catch (TimeoutException e) {
             throw ServiceException.unavailable("node " + nodeId + " is still indexing the keys of log '" + log.name()
@@ -168,6 +172,17 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
             Thread.currentThread().interrupt();
             throw ServiceException.askAnotherNode(nodeId, "is stopping");
         }
+    }
+
+    private boolean hasExpired(RecordPage.Run run) throws MalformedRecordException, ServiceException {
+        BatchView record = new BatchView().over(run.bytes().duplicate());
+        if (!record.next() || record.timeToLiveMs() == BatchWriter.FOR_EVER) {
+            return false;
+        }
+        long nowMs = group.expiryClock()
+                .nowMs()
+                .orElseThrow(() -> ServiceException.askAnotherNode(nodeId, "has not heard the clocks of a majority"));
+        return record.isExpired(run.timestampMs(), nowMs);
     }
 
     @Override
@@ -179,7 +194,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
         }
     }
 
-    private ServiceException keysUnreadable(LogInfo log, IOException failure) {
+    private ServiceException keysUnreadable(LogInfo log, Exception failure) {
         return ServiceException.of(
                 Code.NODE_FAILED,
                 "node " + nodeId + " cannot read the keys of log '" + log.name() + "': " + failure.getMessage());
