@@ -3,6 +3,10 @@ package io.walnut.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.walnut.client.Log;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
@@ -16,14 +20,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.apache.ratis.util.JmxRegister;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
 
-/** Embedded logs in a process of their own. */
 @Tag("full")
 class EmbeddedWalnutTest {
     /** Appends each offset as a record, and prints it once it is acknowledged. */
@@ -56,6 +61,25 @@ class EmbeddedWalnutTest {
                         Integer.toString(records))
                 .redirectErrorStream(true)
                 .start();
+    }
+
+    @Test
+    void severalDirectoriesAreOpenAtOnceWithoutAnError(@TempDir Path data) {
+        var logger = (Logger) LoggerFactory.getLogger(JmxRegister.class);
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        lines.start();
+        Level before = logger.getLevel();
+        logger.setLevel(Level.ERROR);
+        logger.addAppender(lines);
+        try (Walnut first = EmbeddedWalnut.open(data.resolve("a"));
+                Walnut second = EmbeddedWalnut.open(data.resolve("b"))) {
+            first.createLog("x");
+            second.createLog("x");
+        } finally {
+            logger.detachAppender(lines);
+            logger.setLevel(before);
+        }
+        assertThat(lines.list).isEmpty();
     }
 
     @Test

@@ -38,6 +38,7 @@ import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.WalException;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,6 +48,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.Consumer;
+import javax.management.JMException;
+import javax.management.ObjectName;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
@@ -203,12 +206,31 @@ final class GroupStart {
         RaftServer.Division division = server.getDivision(groupId);
         created = division;
         members.attach(division);
-        server.start();
+        if (GroupKind.of(options.groupId()) == GroupKind.EMBEDDED) {
+            startEmbedded(server, groupId);
+        } else {
+            server.start();
+        }
         if (!(division.getRaftLog() instanceof WalRaftLog) && !GroupStorage.usesStockLog()) {
             throw new IllegalStateException(
                     "the division runs on " + division.getRaftLog().getClass().getName() + ", not on our log");
         }
         return division;
+    }
+
+    /**
+     * Ratis always registers a JMX bean, and logs an error if its name is taken. All embedded members have the same ids and therefore the
+     * same name, so each one takes it over from the one before.
+     */
+    private static synchronized void startEmbedded(RaftServer server, RaftGroupId group) throws IOException {
+        try {
+            ManagementFactory.getPlatformMBeanServer()
+                    .unregisterMBean(
+                            new ObjectName("Ratis:service=RaftServer,group=" + group + ",id=" + server.getId()));
+        } catch (JMException e) {
+            // No other embedded member has the name.
+        }
+        server.start();
     }
 
     /** Compares the recovered log with what this member has acknowledged, before the member takes part in the group. */
