@@ -149,7 +149,8 @@ public final class Pem {
             throw new IOException(file + " is cut off: its last BEGIN line has no END line; copy the file again");
         }
         if (blocks.isEmpty()) {
-            throw new IOException(file + " has no line '" + BEGIN + kind + "-----'; expected a PEM file with one");
+            // Without the dashes, because Secrets would take them for the start of a key.
+            throw new IOException(file + " has no line with 'BEGIN " + kind + "'; expected a PEM file with one");
         }
         return blocks;
     }

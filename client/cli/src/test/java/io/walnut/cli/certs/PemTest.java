@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.pem.Pem;
+import io.walnut.text.Secrets;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.nio.charset.StandardCharsets;
@@ -70,7 +71,8 @@ class PemTest {
                         "larger than")
                 .forEach((text, reason) -> assertThatThrownBy(() -> Pem.privateKey(file(text), certificate))
                         .isInstanceOf(IOException.class)
-                        .hasMessageContainingAll("file.pem", reason));
+                        .hasMessageContainingAll("file.pem", reason)
+                        .satisfies(e -> assertThat(e).hasMessage(Secrets.hide(String.valueOf(e.getMessage())))));
         assertThatThrownBy(() -> Pem.text(dir.resolve("absent"))).hasMessageEndingWith("absent does not exist");
         assertThatThrownBy(() -> Pem.text(dir)).hasMessageContaining("cannot be read");
     }
