@@ -1,8 +1,10 @@
 package io.walnut.node.grpc;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
+import io.walnut.protocol.v1.StoredBatch;
 import java.util.List;
 
 /** Writes a request for the audit log. Each field is cut on its own and unknown ones are left out, so padding hides nothing. */
@@ -24,7 +26,7 @@ final class AuditedRequest {
             case Message message -> {
                 Message.Builder known = message.newBuilderForType();
                 message.getAllFields().forEach((field, each) -> {
-                    if (!field.getOptions().getDebugRedact()) { // such a field holds records
+                    if (!holdsRecords(field)) {
                         known.setField(field, cut(each));
                     }
                 });
@@ -42,5 +44,10 @@ final class AuditedRequest {
             case ByteString bytes -> bytes.substring(0, Math.min(bytes.size(), MOST_VALUES));
             default -> value;
         };
+    }
+
+    private static boolean holdsRecords(FieldDescriptor field) {
+        return field.getType() == FieldDescriptor.Type.MESSAGE
+                && field.getMessageType().equals(StoredBatch.getDescriptor());
     }
 }
