@@ -180,13 +180,15 @@ public final class Node implements AutoCloseable {
             if (embedded) {
                 return node;
             }
-            ForwardedCalls forwarded = new ForwardedCalls(group, toLeader, access);
+            ForwardedCalls forwarded = new ForwardedCalls(config.nodeId(), group, toLeader, access);
             RestApi rest = new RestApi(config, service, cluster, forwarded, metrics);
             if (config.rest().port() != 0) {
                 var address =
                         new InetSocketAddress(config.bindHost(), config.rest().port());
-                opened.push(RestPort.open(address, RestPort.Limits.of(config), rest, access, metrics));
-                opened.push(rest::drain);
+                RestPort port =
+                        opened(opened, RestPort.open(address, RestPort.Limits.of(config), rest, access, metrics));
+                opened.push(port::drain);
+                opened.push(service); // ends the tails, for which the port would wait
                 LOG.info("node={} rest={}: serving records over HTTP", config.nodeId(), address.getPort());
             }
             if (config.kafka().port() != 0) {

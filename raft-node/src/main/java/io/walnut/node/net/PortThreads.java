@@ -91,6 +91,16 @@ public final class PortThreads implements AutoCloseable {
         sockets.add(socket);
     }
 
+    /** Refuses new connections, and waits up to a second until the accepted ones are set up. */
+    public void stopListening() {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(1);
+        boolean _ = sockets.close(ServerChannel.class::isInstance).awaitUninterruptibly(1, TimeUnit.SECONDS);
+        for (var thread : group) {
+            boolean _ =
+                    thread.submit(() -> {}).awaitUninterruptibly(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+        }
+    }
+
     /** Closes the sockets. Waits for at most a second, because a thread may be blocked on a disk. */
     @Override
     public void close() {

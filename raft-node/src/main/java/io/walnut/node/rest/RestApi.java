@@ -21,8 +21,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalLong;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /** Takes a request through the checks that all routes share, and passes it to its endpoint. Thread-safe. */
@@ -30,18 +28,11 @@ public final class RestApi implements RestPort.Handler {
     /** URLs end up in the logs of proxies, so a token in one must soon be worthless. */
     private static final Duration MAX_URL_TOKEN_LIFETIME = Duration.ofMinutes(15);
 
-    private static final Duration DRAIN = Duration.ofSeconds(2);
-
     private final boolean usesTls;
     private final BrowserPolicy browsers;
     private final LogEndpoints logs;
     private final ReadEndpoints reads;
     private final ChangeForwarder changes;
-
-    /** Each change holds one permit until it is answered. */
-    private final Semaphore running = new Semaphore(Integer.MAX_VALUE);
-
-    private volatile boolean stopping;
 
     /** From now on, the node answers the changes that its followers forward, even if it has no REST port itself. */
     public RestApi(
@@ -155,17 +146,12 @@ public final class RestApi implements RestPort.Handler {
 
     private void change(CallContext call, RestRequest request, byte[] body, RestExchange exchange)
             throws IOException, ServiceException {
-        if (stopping || !running.tryAcquire()) {
-            throw ServiceException.unavailable("this node is stopping; use another one");
-        }
         try {
-            exchange.respond(
-                    changes.run(call, exchange.address(), request, body, () -> exchange.isOpen() && !stopping));
+            exchange.respond(changes.run(
+                    call, exchange.address(), request, body, () -> exchange.isOpen() && !exchange.isStopping()));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException(e);
-        } finally {
-            running.release();
         }
     }
 
@@ -187,11 +173,5 @@ public final class RestApi implements RestPort.Handler {
         }
         exchange.respond(response);
         return 0;
-    }
-
-    /** Refuses new changes and waits briefly for the running ones, so that their clients learn the outcome. */
-    public void drain() throws InterruptedException {
-        stopping = true;
-        boolean _ = running.tryAcquire(Integer.MAX_VALUE, DRAIN.toMillis(), TimeUnit.MILLISECONDS);
     }
 }

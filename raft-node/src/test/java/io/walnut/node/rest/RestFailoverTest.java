@@ -1,8 +1,23 @@
 package io.walnut.node.rest;
 
+import static io.walnut.node.raft.LoopbackCluster.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.client.ClusterMembers;
+import io.walnut.node.raft.transport.wire.PeerCall;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto;
+import org.apache.ratis.proto.RaftProtos.ReadIndexRequestProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +42,100 @@ class RestFailoverTest {
                 assertThat(problem.data().path("status").asInt()).isEqualTo(503);
             }
             assertThat(api.get("records/a?consistency=committed").values()).containsExactly("x");
+        }
+    }
+
+    @Test
+    void requestsStopWaitingForASilentLeaderOnceItHasASuccessor(@TempDir Path directory) throws Exception {
+        var silence = new Silence();
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                RestCluster cluster = new RestCluster(directory, 3, silence)) {
+            int leader = cluster.leader();
+            RestCalls api = cluster.at((leader + 1) % 3);
+            api.put("logs/a").expect(201);
+            silence.changes.release(8);
+            var sent = Stream.generate(() -> threads.submit(() -> api.post("records/a", "lost")))
+                    .limit(8)
+                    .toList();
+            await("the changes are at the leader", () -> silence.changes.availablePermits() == 0);
+            var queued = threads.submit(() -> api.post("records/a", "queued"));
+            silence.barriers.release();
+            var read = threads.submit(() -> api.get("logs/a"));
+            await("the barrier is at the leader", () -> silence.barriers.availablePermits() == 0);
+
+            new ClusterMembers(cluster.client).transferLeader("n" + (leader + 2) % 3);
+
+            for (var change : sent) {
+                change.get(15, TimeUnit.SECONDS).expect(504, "outcome_unknown");
+            }
+            queued.get().expect(200);
+            read.get().expect(200);
+            assertThat(api.get("records/a").values()).containsExactly("queued");
+        }
+    }
+
+    @Test
+    void anOrderlyStopAnswersEveryAcceptedRequest(@TempDir Path directory) throws Exception {
+        var silence = new Silence();
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                RestCluster cluster = new RestCluster(directory, 3, silence)) {
+            int leader = cluster.leader();
+            int follower = (leader + 1) % 3;
+            int port = cluster.port(follower);
+            cluster.at(follower).put("logs/a").expect(201);
+            silence.changes.release();
+            var unanswered = threads.submit(() -> cluster.at(follower).post("records/a", "lost"));
+            await("the change is at the leader", () -> silence.changes.availablePermits() == 0);
+            try (Socket slow = postWithoutBody(port);
+                    Socket stalled = postWithoutBody(port)) {
+                var stopped = threads.submit(() -> {
+                    cluster.nodes.get(follower).stop();
+                    return true;
+                });
+                await("the port refuses connections", () -> refusesConnections(port));
+                slow.getOutputStream().write('x');
+
+                assertThat(slow.getInputStream()).asString(UTF_8).contains("HTTP/1.1 200", "connection: close");
+                assertThat(stalled.getInputStream()).asString(UTF_8).contains("HTTP/1.1 503");
+                unanswered.get().expect(504, "outcome_unknown");
+                stopped.get();
+            }
+            assertThat(cluster.at(leader).get("records/a").values()).containsExactly("x");
+        }
+    }
+
+    private static Socket postWithoutBody(int port) throws IOException {
+        Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
+        socket.getOutputStream()
+                .write(
+                        "POST /v1/records/a HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"
+                                .getBytes(UTF_8));
+        assertThat(socket.getInputStream().readNBytes(12)).asString(UTF_8).isEqualTo("HTTP/1.1 100");
+        return socket;
+    }
+
+    private static boolean refusesConnections(int port) {
+        try (var _ = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            return false;
+        } catch (IOException e) {
+            return true;
+        }
+    }
+
+    /** Leaves one request of a follower unanswered for each permit. */
+    private static final class Silence implements PeerCall.Interceptor {
+        final Semaphore changes = new Semaphore(0);
+        final Semaphore barriers = new Semaphore(0);
+
+        @Override
+        public CompletableFuture<? extends MessageLite> intercept(PeerCall call, PeerCall.Handler next) {
+            boolean silent = switch (call.request()) {
+                case RaftClientRequestProto request ->
+                    request.getMessage().getContent().toStringUtf8().startsWith("forward\n") && changes.tryAcquire();
+                case ReadIndexRequestProto _ -> barriers.tryAcquire();
+                default -> false;
+            };
+            return silent ? new CompletableFuture<>() : next.handle(call);
         }
     }
 }

@@ -1,9 +1,12 @@
 package io.walnut.node.raft.transport;
 
 import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
@@ -13,13 +16,17 @@ public final class ReadIndex {
     /** With this many requests to the leader in flight, further reads share the next request. */
     private static final int MAX_REQUESTS = 4;
 
+    private static final Executor NEXT_CHECK = CompletableFuture.delayedExecutor(100, TimeUnit.MILLISECONDS);
+
     private final RaftServer.Division division;
     private final @Nullable PeerTransport transport;
     private final ReadConfirmations confirmations;
 
     // Guarded by this.
     private @Nullable RaftPeerId asked;
-    private final Set<Object> requests = new HashSet<>();
+    private final Set<CompletableFuture<Long>> requests = new HashSet<>();
+    private final Set<CompletableFuture<Long>> atFormerLeaders = new HashSet<>();
+    private boolean checkScheduled;
     private @Nullable CompletableFuture<Long> next;
 
     public ReadIndex(RaftServer.Division division) {
@@ -41,11 +48,11 @@ public final class ReadIndex {
 
     private void askNext() {
         RaftPeerId leader = division.getInfo().getLeaderId();
-        Object request = new Object();
         CompletableFuture<Long> answer;
         synchronized (this) {
             if (!Objects.equals(leader, asked)) { // a silent leader must not hold up requests to its successor
                 asked = leader;
+                atFormerLeaders.addAll(requests);
                 requests.clear();
             }
             answer = next;
@@ -53,15 +60,39 @@ public final class ReadIndex {
                 return;
             }
             next = null;
-            requests.add(request);
+            requests.add(answer);
+            scheduleCheck();
         }
         var _ = ask(leader).whenComplete((index, failure) -> {
             synchronized (this) {
-                requests.remove(request);
+                requests.remove(answer);
+                atFormerLeaders.remove(answer);
             }
             boolean _ = failure == null ? answer.complete(index) : answer.completeExceptionally(failure);
             askNext();
         });
+    }
+
+    private synchronized void scheduleCheck() {
+        if (!checkScheduled && !(requests.isEmpty() && atFormerLeaders.isEmpty())) {
+            checkScheduled = true;
+            NEXT_CHECK.execute(this::askSuccessor);
+        }
+    }
+
+    /** Repeats the requests that a former leader has not answered, until they time out. An index that is found later covers them, too. */
+    private void askSuccessor() {
+        askNext(); // notices a new leader
+        List<CompletableFuture<Long>> waiting;
+        synchronized (this) {
+            atFormerLeaders.removeIf(CompletableFuture::isDone);
+            waiting = List.copyOf(atFormerLeaders);
+            checkScheduled = false;
+            scheduleCheck();
+        }
+        if (!waiting.isEmpty()) {
+            var _ = find().thenAccept(index -> waiting.forEach(answer -> answer.complete(index)));
+        }
     }
 
     private CompletableFuture<Long> ask(@Nullable RaftPeerId leader) {

@@ -4,6 +4,7 @@ import io.grpc.netty.shaded.io.netty.buffer.ByteBufUtil;
 import io.grpc.netty.shaded.io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.grpc.netty.shaded.io.netty.channel.Channel;
 import io.grpc.netty.shaded.io.netty.channel.ChannelFuture;
+import io.grpc.netty.shaded.io.netty.channel.ChannelFutureListener;
 import io.grpc.netty.shaded.io.netty.channel.ChannelHandlerContext;
 import io.grpc.netty.shaded.io.netty.channel.SimpleChannelInboundHandler;
 import io.grpc.netty.shaded.io.netty.handler.codec.http.HttpContent;
@@ -46,6 +47,9 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     private static final long CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final Duration LINGER = Duration.ofSeconds(5);
 
+    /** A client that has just connected or got a response may be sending a request, so a stop closes its connection only after this time. */
+    private static final Duration IDLE_AT_STOP = Duration.ofMillis(500);
+
     /** A part of a request. */
     sealed interface Part {
         /** Returns roughly how many bytes of memory the part takes. */
@@ -73,6 +77,7 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     private final Thread thread = Thread.ofVirtual().name("rest").unstarted(this::serve);
     private final Queue<Part> received = new ConcurrentLinkedQueue<>();
     private final AtomicInteger queuedBytes = new AtomicInteger();
+    private volatile @Nullable RestExchange current;
 
     /** Owned by {@link #thread}. */
     private ChannelFuture lastWrite;
@@ -95,8 +100,31 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
                                 .setMaxInitialLineLength(MAX_HEAD_BYTES)
                                 .setMaxHeaderSize(MAX_HEAD_BYTES)),
                         this);
-        var _ = channel.closeFuture().addListener(_ -> LockSupport.unpark(thread));
+        port.connections.add(this);
+        var _ = channel.closeFuture().addListener(_ -> {
+            port.connections.remove(this);
+            wake();
+        });
         thread.start();
+    }
+
+    void wake() {
+        LockSupport.unpark(thread);
+    }
+
+    // ---- in the thread that stops the port
+
+    void awaitClosed(long deadlineNanos) throws InterruptedException {
+        boolean _ = channel.closeFuture().await(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+    }
+
+    /** Answers in place of the handler. Interrupting the handler instead would close any file that it is reading. */
+    void abort() {
+        RestExchange exchange = current;
+        HttpObject error = exchange == null ? null : exchange.abort();
+        if (error != null) {
+            var _ = channel.writeAndFlush(error).addListener(ChannelFutureListener.CLOSE);
+        }
     }
 
     // ---- in the virtual thread
@@ -104,9 +132,10 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     private void serve() {
         port.metrics.restConnections.increment();
         try {
-            while (take(deadline(), null) instanceof Head(HttpRequest request)) {
+            while (nextRequest() instanceof Head(HttpRequest request)) {
                 port.metrics.restRequests.inc();
                 RestExchange exchange = new RestExchange(this, request);
+                current = exchange;
                 if (!exchange.run()) {
                     if (exchange.hasUnreadBody()) {
                         discardBody();
@@ -118,10 +147,23 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
             LOG.trace("the connection from {} has ended", socket.address(), e);
         } finally {
             port.metrics.restConnections.decrement();
-            if (channel.isOpen()) {
+            RestExchange last = current;
+            if (channel.isOpen() && (last == null || !last.isAborted())) { // an abort closes it after its response
                 var _ = channel.close();
             }
         }
+    }
+
+    private @Nullable Part nextRequest() throws IOException {
+        current = null;
+        long idleSince = System.nanoTime();
+        return await(() -> hasInput() || port.stopping, deadline(), null)
+                ? take(idleSince + IDLE_AT_STOP.toNanos(), null)
+                : null;
+    }
+
+    boolean hasInput() {
+        return !received.isEmpty();
     }
 
     /** Closing a socket with unread input resets it, and a client that is still sending would then lose the response. */
@@ -144,7 +186,7 @@ final class RestConnection extends SimpleChannelInboundHandler<HttpObject> {
     /** Returns the next part of the input, or null if the client is too slow. */
     @Nullable
     Part take(long deadlineNanos, @Nullable TransferMemory held) throws IOException {
-        if (!await(() -> !received.isEmpty(), deadlineNanos, held)) {
+        if (!await(this::hasInput, deadlineNanos, held)) {
             return null;
         }
         Part part = received.remove();

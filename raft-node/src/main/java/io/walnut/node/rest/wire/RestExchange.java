@@ -24,9 +24,13 @@ import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** One request and its response. Only the thread of the connection may use it. That thread is unparked when the connection closes. */
+/**
+ * One request and its response. Except for {@link #abort}, only the thread of the connection may use it. That thread is
+ * unparked when the connection closes.
+ */
 public final class RestExchange implements CallContext.Source {
     /** A body exists several times while it is converted or forwarded. */
     private static final int BODY_COPIES = 4;
@@ -38,12 +42,21 @@ public final class RestExchange implements CallContext.Source {
             "cross-origin-resource-policy", "same-origin",
             "cache-control", "no-store, no-transform");
 
+    private enum Phase {
+        RECEIVING,
+        /** The handler has the body, so the request may take effect. */
+        RUNNING,
+        RESPONDING,
+        ABORTED
+    }
+
+    private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.RECEIVING);
     private final RestConnection connection;
     private final HttpRequest request;
     private final TransferMemory requestMemory;
     private final TransferMemory responseMemory;
 
-    private Map<String, String> extraHeaders = Map.of();
+    private volatile Map<String, String> extraHeaders = Map.of();
     private boolean bodyRead;
     private boolean streaming;
     private boolean keepAlive;
@@ -150,6 +163,7 @@ public final class RestExchange implements CallContext.Source {
             body.writeBytes(content.bytes().array());
         }
         boolean _ = requestMemory.tryUse(BODY_COPIES * body.size());
+        enter(Phase.RUNNING);
         return body.toByteArray();
     }
 
@@ -193,12 +207,16 @@ public final class RestExchange implements CallContext.Source {
 
     public void respond(RestResponse response) throws IOException {
         requestMemory.close();
+        writeHead(message(response), true);
+    }
+
+    private static HttpResponse message(RestResponse response) {
         byte[] body = response.body().getBytes(UTF_8);
         var message = new DefaultFullHttpResponse(
                 HttpVersion.HTTP_1_1, HttpResponseStatus.valueOf(response.status()), Unpooled.wrappedBuffer(body));
         response.headers().forEach(message.headers()::set);
         HttpUtil.setContentLength(message, body.length);
-        writeHead(message, true);
+        return message;
     }
 
     /** Sends the head of a successful response of unknown length, which ends when the handler returns. */
@@ -213,11 +231,20 @@ public final class RestExchange implements CallContext.Source {
     }
 
     private void writeHead(HttpResponse head, boolean delimited) throws IOException {
-        keepAlive = delimited && bodyRead && HttpUtil.isKeepAlive(request) && !connection.socket.isUnauthenticated();
+        enter(Phase.RESPONDING);
+        keepAlive = delimited
+                && (!isStopping() || connection.hasInput())
+                && bodyRead
+                && HttpUtil.isKeepAlive(request)
+                && !connection.socket.isUnauthenticated();
+        connection.write(withHeaders(head, keepAlive), responseMemory);
+    }
+
+    private HttpResponse withHeaders(HttpResponse head, boolean staysOpen) {
         BROWSER_RULES.forEach(head.headers()::set);
         extraHeaders.forEach(head.headers()::set);
-        head.headers().set("connection", keepAlive ? "keep-alive" : "close");
-        connection.write(head, responseMemory);
+        head.headers().set("connection", staysOpen ? "keep-alive" : "close");
+        return head;
     }
 
     public boolean isStreaming() {
@@ -246,5 +273,36 @@ public final class RestExchange implements CallContext.Source {
 
     public boolean isOpen() {
         return connection.isOpen();
+    }
+
+    // ---- stopping
+
+    public boolean isStopping() {
+        return connection.port.stopping;
+    }
+
+    /** Takes the request away from its handler, and returns the error to send. Returns null if a response has begun. */
+    @Nullable
+    HttpResponse abort() {
+        Phase before = phase.getAndUpdate(now -> now == Phase.RESPONDING ? now : Phase.ABORTED);
+        if (before == Phase.RESPONDING) {
+            return null;
+        }
+        ServiceException error = before == Phase.RUNNING && !method().equals("GET")
+                ? ServiceException.of(
+                        ServiceException.Code.OUTCOME_UNKNOWN,
+                        "this node is stopping, and the change may have been applied")
+                : ServiceException.unavailable("this node is stopping; use another one");
+        return withHeaders(message(ProblemException.of(error).response()), false);
+    }
+
+    boolean isAborted() {
+        return phase.get() == Phase.ABORTED;
+    }
+
+    private void enter(Phase next) throws IOException {
+        if (phase.updateAndGet(now -> now == Phase.ABORTED ? now : next) != next) {
+            throw new IOException("the port has already answered, because it is stopping");
+        }
     }
 }

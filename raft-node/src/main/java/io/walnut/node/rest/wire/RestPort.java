@@ -10,9 +10,14 @@ import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Listens on the REST port, and holds the limits that its connections share. Thread-safe. */
 public final class RestPort implements AutoCloseable {
+    private static final Duration DRAIN = Duration.ofSeconds(3);
+    private static final Duration LAST_WRITES = Duration.ofMillis(200);
+
     /** Answers a request in the virtual thread of its connection. An exception closes the connection. */
     public interface Handler {
         void answer(RestExchange exchange) throws IOException;
@@ -43,6 +48,8 @@ public final class RestPort implements AutoCloseable {
     final MemoryBudget requestMemory;
     final MemoryBudget responseMemory;
 
+    final Set<RestConnection> connections = ConcurrentHashMap.newKeySet();
+    volatile boolean stopping;
     private final ConnectionGate gate;
     private final PortThreads threads =
             new PortThreads("rest-port", Runtime.getRuntime().availableProcessors());
@@ -67,6 +74,23 @@ public final class RestPort implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             port.close();
             throw e;
+        }
+    }
+
+    /** Refuses new connections, and lets the others finish their requests. A request that takes too long gets an error response. */
+    public void drain() throws InterruptedException {
+        threads.stopListening();
+        stopping = true;
+        connections.forEach(RestConnection::wake);
+        awaitConnections(DRAIN);
+        connections.forEach(RestConnection::abort);
+        awaitConnections(LAST_WRITES);
+    }
+
+    private void awaitConnections(Duration limit) throws InterruptedException {
+        long deadline = System.nanoTime() + limit.toNanos();
+        for (RestConnection connection : connections) {
+            connection.awaitClosed(deadline);
         }
     }
 

@@ -19,8 +19,10 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +41,11 @@ public final class ForwardedCalls {
 
     private static final Duration MAX_QUEUE_TIME = Duration.ofSeconds(10);
 
+    /** A leader that has handed over still answers the calls that it has accepted. */
+    private static final Duration WAIT_FOR_FORMER_LEADER = Duration.ofSeconds(1);
+
+    private static final long CHECK_LEADER_MS = 50;
+
     /** The protocols that forward calls. Their names are part of the message. */
     public enum Protocol {
         KAFKA,
@@ -51,12 +58,14 @@ public final class ForwardedCalls {
     }
 
     private final Map<Protocol, Handler> handlers = new ConcurrentHashMap<>();
+    private final String nodeId;
     private final RaftGroupNode group;
     private final LeaderRequests requests;
     private final AccessControl access;
     private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT, true);
 
-    public ForwardedCalls(RaftGroupNode group, LeaderRequests requests, AccessControl access) {
+    public ForwardedCalls(String nodeId, RaftGroupNode group, LeaderRequests requests, AccessControl access) {
+        this.nodeId = nodeId;
         this.group = group;
         this.requests = requests;
         this.access = access;
@@ -85,12 +94,12 @@ public final class ForwardedCalls {
     }
 
     /** Returns whether this node believes that the member with this id leads. Cheap. */
-    public boolean isLeader(String nodeId) {
-        return group.leader().filter(nodeId::equals).isPresent();
+    public boolean isLeader(String member) {
+        return group.leader().filter(member::equals).isPresent();
     }
 
     /**
-     * Sends a request to the leader, and waits for its answer. Never sends it twice.
+     * Sends a request to the leader, and waits for its answer until shortly after it has stopped leading. Never sends it twice.
      *
      * @param name the protocol's name for the call
      * @param address the IP address of the caller
@@ -106,11 +115,11 @@ public final class ForwardedCalls {
                 String leader = group.leader()
                         .orElseThrow(() ->
                                 ServiceException.unavailable("this node knows no leader at the moment; try again"));
-                return requests.send(
-                                group,
-                                leader,
-                                envelope(protocol, name, call.caller().who(), address, request))
-                        .get();
+                if (leader.equals(nodeId)) {
+                    throw ServiceException.unavailable("this node has just become the leader; try again");
+                }
+                byte[] envelope = envelope(protocol, name, call.caller().who(), address, request);
+                return awaitAnswer(leader, requests.send(group, leader, envelope));
             } finally {
                 inFlight.release();
             }
@@ -126,6 +135,19 @@ public final class ForwardedCalls {
             Thread.currentThread().interrupt();
             throw ServiceException.of(Code.OUTCOME_UNKNOWN, "this node is stopping");
         }
+    }
+
+    private byte[] awaitAnswer(String leader, Future<byte[]> answer)
+            throws ExecutionException, InterruptedException, IOException {
+        long ledNanos = System.nanoTime();
+        do {
+            try {
+                return answer.get(CHECK_LEADER_MS, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException e) {
+                ledNanos = isLeader(leader) ? System.nanoTime() : ledNanos;
+            }
+        } while (System.nanoTime() - ledNanos < WAIT_FOR_FORMER_LEADER.toNanos());
+        throw new IOException("this node no longer follows " + leader);
     }
 
     private static byte[] envelope(Protocol protocol, String name, Principal who, String address, byte[] request)
