@@ -29,6 +29,7 @@ final class BatchCommands {
     /** The ids of the logs whose producers were unpacked last. */
     private final Queue<Long> unpacked = new ArrayDeque<>();
 
+    private final LogIndex index;
     private final LogsById byId;
     private final NeededLsns needed;
     private final CursorCommands cursors;
@@ -37,7 +38,7 @@ final class BatchCommands {
     private final AtomicLong batchesInHeap;
 
     BatchCommands(
-            LogsById byId,
+            LogIndex index,
             NeededLsns needed,
             CursorCommands cursors,
             TransactionTable transactions,
@@ -46,18 +47,21 @@ final class BatchCommands {
         this.keys = keys;
         this.transactions = transactions;
         this.batchesInHeap = batchesInHeap;
-        this.byId = byId;
+        this.index = index;
+        this.byId = index.byId;
         this.needed = needed;
         this.cursors = cursors;
     }
 
     Result append(long lsn, Append append, long timestampMs) {
+        leaveHiddenEnds(append.items());
         Map<Long, AppendOutcome> byKeys = append.allOrNone() ? checkKeys(append.items(), timestampMs) : null;
         Result refused = byKeys != null ? refuseAll(append.items(), byKeys) : null;
         return refused != null ? refused : append(lsn, append.items(), timestampMs, byKeys);
     }
 
     Result transaction(long lsn, Transaction transaction, long timestampMs) {
+        leaveHiddenEnds(transaction.items());
         Map<Long, AppendOutcome> byKeys = checkKeys(transaction.items(), timestampMs);
         Result refused = refuseAll(transaction.items(), byKeys);
         if (refused != null) {
@@ -79,6 +83,16 @@ final class BatchCommands {
         return append(lsn, transaction.items(), timestampMs, byKeys);
     }
 
+    /** See {@link LogState#leaveHiddenEnd}. The batches that expect such an end are then refused. */
+    private void leaveHiddenEnds(List<AppendItem> items) {
+        for (AppendItem item : items) {
+            LogState log = item.expectedOffset() < 0 ? null : byId.forChange(item.logId());
+            if (log != null) {
+                log.leaveHiddenEnd();
+            }
+        }
+    }
+
     /** Returns, by the id of its log, the outcome of each batch of an atomic append that is not appended because of its keys. */
     private Map<Long, AppendOutcome> checkKeys(List<AppendItem> items, long timestampMs) {
         Map<Long, AppendOutcome> outcomes = new HashMap<>();
@@ -93,13 +107,14 @@ final class BatchCommands {
     }
 
     private boolean isRepeated(AppendItem item) {
-        return Objects.requireNonNull(byId.get(item.logId())).check(item) instanceof Appended;
+        return Objects.requireNonNull(byId.get(item.logId())).check(item, index.version()) instanceof Appended;
     }
 
     /** @param byKeys from {@link #checkKeys}, so that no batch of an atomic append can change the outcome of another; otherwise null */
     private Result append(
             long lsn, List<AppendItem> items, long timestampMs, @Nullable Map<Long, AppendOutcome> byKeys) {
         var outcomes = new ArrayList<AppendOutcome>(items.size());
+        List<LogState> fenced = new ArrayList<>();
         for (int slot = 0; slot < items.size(); slot++) {
             AppendItem item = items.get(slot);
             LogState log = byId.forChange(item.logId());
@@ -120,12 +135,13 @@ final class BatchCommands {
             if (item.producerId() != 0 && log.unpack()) {
                 unpacked.add(log.id);
             }
+            boolean firstEpoch = item.writerEpoch() != Command.NO_EPOCH && log.writerEpoch() == Command.NO_EPOCH;
             boolean hadBatches;
             AppendOutcome outcome;
             synchronized (log) {
                 // Batches in files do not count, because the maintenance may be about to find that all are dead.
                 hadBatches = log.hasBatchesInHeap();
-                outcome = log.append(lsn, slot, item, timestampMs);
+                outcome = log.append(lsn, slot, item, timestampMs, index.version());
             }
             LogState oldest = unpacked.size() > MOST_UNPACKED ? byId.forChange(unpacked.remove()) : null;
             if (oldest != null) {
@@ -134,12 +150,17 @@ final class BatchCommands {
             if (outcome instanceof Appended appended && !appended.duplicate()) {
                 batchesInHeap.incrementAndGet();
                 keys.appended(log, item, appended);
+                if (firstEpoch) {
+                    fenced.add(log);
+                }
                 if (!hadBatches) {
                     needed.update(log);
                 }
             }
             outcomes.add(outcome);
         }
+        // Last, because an abort changes other logs, which an atomic append has already checked.
+        fenced.forEach(log -> transactions.fenceWriters(log, timestampMs));
         return new Result.Appends(outcomes);
     }
 
@@ -157,8 +178,9 @@ final class BatchCommands {
             }
             LogState log = byId.get(item.logId());
             NotAppended stale = transactions.refuse(item);
-            AppendOutcome known =
-                    log == null ? noLog(item) : stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item));
+            AppendOutcome known = log == null
+                    ? noLog(item)
+                    : stale != null ? stale : byKeys.getOrDefault(log.id, log.check(item, index.version()));
             refused |= known instanceof NotAppended;
             outcomes.add(known != null || log == null ? known : log.abandoned());
         }
@@ -217,7 +239,7 @@ final class BatchCommands {
         Result done = new Result.Appends(List.of());
         for (long logId : logIds) {
             Result _ = withProducers(logId, (log, producers) -> {
-                producers.forgetIdle(beforeMs, nowMs, log.endOffset(), transactions::isCurrent);
+                producers.forgetIdle(beforeMs, nowMs, log.endOffset(), producer -> transactions.needs(log, producer));
                 return done;
             });
         }

@@ -21,6 +21,12 @@ public sealed interface Command {
     /** Used in place of an expected offset: appends wherever the log ends. */
     long ANY_OFFSET = -1;
 
+    /**
+     * Like {@link #ANY_OFFSET}. From {@link StateVersion#ANY_SEQUENCE} on, it also lets a producer that the log does not know begin at any
+     * sequence. The creator of the command must make sure that no earlier batch of that producer is still to be appended.
+     */
+    long ANY_SEQUENCE = Long.MIN_VALUE;
+
     /** The writer epoch of an append without one, and of a log whose writers never used one. */
     long NO_EPOCH = 0;
 

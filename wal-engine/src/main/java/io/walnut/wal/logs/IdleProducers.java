@@ -88,7 +88,7 @@ public final class IdleProducers {
         boolean any = false;
         long idleBytes = 0;
         for (ProducerState producer : producers.all()) {
-            if (producer.isIdle(beforeMs, log.endOffset()) && !transactions.isCurrent(producer)) {
+            if (producer.isIdle(beforeMs, log.endOffset()) && !transactions.needs(log, producer)) {
                 any = true;
                 idleBytes += producer.heapBytes();
             }

@@ -232,7 +232,7 @@ final class ImageReader {
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
         long further = (flags & Image.FURTHER_FLAGS) != 0 ? in.varint() : 0;
-        if ((further & ~Image.HOLDS) != 0) {
+        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN)) != 0) {
             throw new MalformedException("image: log " + id + " has the unknown further flags " + further);
         }
         readBatches(in, log, version, start);
@@ -281,6 +281,9 @@ final class ImageReader {
             Compaction last = log.compaction();
             var hold = new DeleteHolds.Hold(in.varint(), in.varint(), in.varint());
             log.restorePolicy(log.policy(), last.withHolds(last.holds().with(hold)));
+        }
+        if ((further & Image.END_WAS_HIDDEN) != 0) {
+            log.markEndAsHidden();
         }
         if (!log.hasAllBut(log.compaction().removed())) {
             throw new MalformedException(

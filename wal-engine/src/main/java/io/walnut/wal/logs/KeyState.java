@@ -14,8 +14,10 @@ final class KeyState {
 
     final RecentKeyWrites writes = new RecentKeyWrites();
     final IdempotencyKeys idempotency;
+    private final LogIndex index;
 
     KeyState(LogIndex index) {
+        this.index = index;
         idempotency = new IdempotencyKeys(index);
     }
 
@@ -30,7 +32,7 @@ final class KeyState {
         if (key == null && condition == null) {
             return null;
         }
-        AppendOutcome other = log.check(item);
+        AppendOutcome other = log.check(item, index.version());
         if (other instanceof Result.Appended) {
             return null;
         }

@@ -63,7 +63,7 @@ public final class LogIndex {
     private final AtomicLong batchesInHeap = new AtomicLong();
     final TransactionTable transactions = new TransactionTable(this);
     private final KeyState keys = new KeyState(this);
-    private final BatchCommands batches = new BatchCommands(byId, needed, cursors, transactions, keys, batchesInHeap);
+    private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
@@ -415,7 +415,10 @@ public final class LogIndex {
         }
     }
 
-    private static Result fence(LogState log, long epoch) {
+    private Result fence(LogState log, long epoch) {
+        if (log.writerEpoch() == Command.NO_EPOCH) {
+            transactions.fenceWriters(log, lastTimestampMs);
+        }
         return log.fence(epoch)
                 ? done(log)
                 : rejected(

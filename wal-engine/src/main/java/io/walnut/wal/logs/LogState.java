@@ -36,6 +36,7 @@ final class LogState extends BatchIndex {
     final long createdMs;
 
     private boolean sealed;
+    private boolean endWasHidden;
     private @Nullable Extras extras; // null for most logs
     private @Nullable Producers producers; // Invariant: at most one of these two is set
     private byte @Nullable [] packedProducers;
@@ -72,6 +73,7 @@ final class LogState extends BatchIndex {
         nameBytes = other.nameBytes;
         createdMs = other.createdMs;
         sealed = other.sealed;
+        endWasHidden = other.endWasHidden;
         packedProducers = other.producers == null ? other.packedProducers : packed(other.producers);
         Extras source = other.extras;
         if (source != null) {
@@ -130,6 +132,15 @@ final class LogState extends BatchIndex {
         return reader.apply(producers());
     }
 
+    /** See {@link Producers#keepLastBatch}. Packed producers stay packed, and unpacked ones unpacked. */
+    synchronized void keepLastBatch(long producerId) {
+        boolean wasPacked = unpack();
+        producers().keepLastBatch(producerId);
+        if (wasPacked) {
+            pack();
+        }
+    }
+
     synchronized int producerCount() {
         return producers != null
                 ? producers.all().size()
@@ -179,14 +190,15 @@ final class LogState extends BatchIndex {
         return action.apply(extras().cursors);
     }
 
-    synchronized AppendOutcome append(long lsn, int slot, AppendItem item, long timestampMs) {
-        AppendOutcome known = check(item);
+    synchronized AppendOutcome append(long lsn, int slot, AppendItem item, long timestampMs, int version) {
+        AppendOutcome known = check(item, version);
         if (known != null) {
             return known;
         }
         long offset = endOffset();
         int bytes = item.bytes().remaining();
         add(new BatchLocation(lsn, slot, offset, item.count(), timestampMs, bytes, item.recordTimes()));
+        endWasHidden = false;
         if (item.producerId() != 0) {
             Objects.requireNonNull(producers, "not unpacked").remember(item, offset, timestampMs);
         }
@@ -200,9 +212,9 @@ final class LogState extends BatchIndex {
     }
 
     /** Returns the outcome of an append that is refused or a duplicate, or null if the append may proceed. */
-    synchronized @Nullable AppendOutcome check(AppendItem item) {
+    synchronized @Nullable AppendOutcome check(AppendItem item, int version) {
         if (item.producerId() != 0) {
-            AppendOutcome known = checkProducer(item);
+            AppendOutcome known = checkProducer(item, version);
             if (known != null) {
                 return known;
             }
@@ -219,6 +231,13 @@ final class LogState extends BatchIndex {
                                     : "epoch " + item.writerEpoch() + " may no longer append"),
                     writerEpoch());
         }
+        if (item.expectedOffset() >= 0 && version >= StateVersion.HIDDEN_RECORDS && stableOffset() < endOffset()) {
+            return notAppended(
+                    Reason.OFFSET_MISMATCH,
+                    "an open Kafka transaction hides the records of log '" + name() + "' from offset " + stableOffset()
+                            + " on; the append expected the log to end at " + item.expectedOffset(),
+                    endOffset());
+        }
         if (item.expectedOffset() >= 0 && item.expectedOffset() != endOffset()) {
             return notAppended(
                     Reason.OFFSET_MISMATCH,
@@ -230,7 +249,7 @@ final class LogState extends BatchIndex {
     }
 
     /** {@link TransactionTable} has checked the epoch of a transactional batch. */
-    private @Nullable AppendOutcome checkProducer(AppendItem item) {
+    private @Nullable AppendOutcome checkProducer(AppendItem item, int version) {
         OpenTransaction open = openTransaction(item.producerId());
         if (item.transactional() != (open != null)) {
             return notAppended(
@@ -252,7 +271,7 @@ final class LogState extends BatchIndex {
                             + " during its transaction",
                     0);
         }
-        AppendOutcome known = checkSequence(item);
+        AppendOutcome known = checkSequence(item, version);
         return known != null || ranges < LogTransactions.MAX_RANGES
                 ? known
                 : notAppended(
@@ -263,7 +282,7 @@ final class LogState extends BatchIndex {
     }
 
     /** Returns the outcome of an append that is not the next one of its producer, or null if it is. */
-    private @Nullable AppendOutcome checkSequence(AppendItem item) {
+    private @Nullable AppendOutcome checkSequence(AppendItem item, int version) {
         Producers known = producers();
         ProducerState producer = known.get(item.producerId());
         int epochs = producer == null ? 1 : Integer.compareUnsigned(item.producerEpoch(), producer.epoch);
@@ -277,6 +296,9 @@ final class LogState extends BatchIndex {
                                     Integer.toUnsignedString(producer.epoch),
                                     Integer.toUnsignedString(item.producerEpoch())),
                     Integer.toUnsignedLong(producer.epoch));
+        }
+        if (producer == null && item.expectedOffset() == Command.ANY_SEQUENCE && version >= StateVersion.ANY_SEQUENCE) {
+            return null;
         }
         if (producer == null && !sealed && known.mayHaveForgotten(item.producerEpoch(), item.beganAt())) {
             return notAppended(
@@ -392,10 +414,30 @@ final class LogState extends BatchIndex {
             gaps = gaps.union(
                     new OffsetRanges.Builder().add(endOffset(), endOffset() + 1).build());
             skipOffsets(1);
+            endWasHidden = false;
         }
         Compaction last = compaction();
         extras().compaction = last.withRemoved(last.removed().union(gaps));
         return remove(before, localOffset(), aborted, dropped);
+    }
+
+    /** Returns whether a commit has revealed records since the log reached its end offset. */
+    synchronized boolean endWasHidden() {
+        return endWasHidden;
+    }
+
+    synchronized void markEndAsHidden() {
+        endWasHidden = true;
+    }
+
+    /**
+     * Uses up one offset if {@link #endWasHidden}. A commit takes no offset, so a writer that expects the present end may have read the
+     * log before the commit or after it. Only a writer that has looked after the commit can know the new end.
+     */
+    synchronized void leaveHiddenEnd() {
+        if (endWasHidden && !sealed && stableOffset() == endOffset()) {
+            skipTo(endOffset() + 1);
+        }
     }
 
     /** Returns why the command is refused, or null if it was applied. */
@@ -417,14 +459,18 @@ final class LogState extends BatchIndex {
             if (sealed) {
                 return refusedAsSealed();
             }
-            Compaction last = compaction();
-            OffsetRanges gap =
-                    new OffsetRanges.Builder().add(endOffset(), skip.toOffset()).build();
-            extras().compaction = last.withRemoved(last.removed().union(gap));
-            skipOffsets(skip.toOffset() - endOffset());
+            skipTo(skip.toOffset());
         }
         extras().writerEpoch = skip.newEpoch();
         return null;
+    }
+
+    private void skipTo(long offset) {
+        Compaction last = compaction();
+        OffsetRanges gap = new OffsetRanges.Builder().add(endOffset(), offset).build();
+        extras().compaction = last.withRemoved(last.removed().union(gap));
+        skipOffsets(offset - endOffset());
+        endWasHidden = false;
     }
 
     synchronized void seal() {

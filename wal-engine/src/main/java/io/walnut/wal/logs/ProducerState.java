@@ -41,7 +41,7 @@ final class ProducerState {
     long nextSequence;
     List<Ended> ended = List.of(); // oldest first
     long appended = NOT_OPENED; // if opened: the number of records in all epochs
-    final Deque<Accepted> window = new ArrayDeque<>(2);
+    Deque<Accepted> window = new ArrayDeque<>(2);
 
     // While the window is empty: the time and the end of the log when a search for idle producers first saw that.
     long seenMs = NOT_SEEN;
@@ -64,6 +64,12 @@ final class ProducerState {
         window.addLast(batch);
         nextSequence = batch.sequence + batch.count;
         appended += isOpened() ? batch.count : 0;
+    }
+
+    void keepLastBatch() {
+        if (window.size() > 1) {
+            window = new ArrayDeque<>(List.of(window.getLast())); // a deque never shrinks its array
+        }
     }
 
     void startEpoch(int newEpoch) {

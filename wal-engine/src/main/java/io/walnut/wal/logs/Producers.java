@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A log forgets producers when it has too many, and when they have been idle. Further batches of a forgotten producer are
  * refused as out of sequence, so they are never appended twice. Only the first batch of an epoch looks like that of a new
  * producer. It is refused if it says where its producer began and {@link #mayHaveForgotten} holds. No clock takes part in that
- * decision, so forgetting a producer too early cannot cause a duplicate.
+ * decision, so forgetting a producer too early cannot cause a duplicate. Kafka's producers give up this protection with
+ * {@link Command#ANY_SEQUENCE}.
  *
  * <p>A batch that a resolve has reported as not appended is still refused after its producer is forgotten. Once a log has had more than
  * 10,000 producers, it may also refuse the retry of a new producer's first batch.
@@ -33,7 +34,7 @@ final class Producers {
     private final SequencedMap<Long, ProducerState> byId = new LinkedHashMap<>(2);
     private int opened;
 
-    /** Invariant: a producer changes its size only between {@link #take} and {@link #put}. */
+    /** Invariant: includes the present size of each producer. */
     private long heapBytes = EMPTY_BYTES;
 
     /** No producer that was forgotten because there were too many has appended at this offset or later. */
@@ -85,6 +86,16 @@ final class Producers {
         producer.accept(new ProducerState.Accepted(item.sequence(), item.count(), offset, timestampMs));
         put(producer);
         forgetOldest(offset + item.count());
+    }
+
+    /** Drops the batches of a finished transaction, which cannot be retried. The last one says since when the producer is idle. */
+    void keepLastBatch(long id) {
+        ProducerState producer = byId.get(id);
+        if (producer != null) {
+            heapBytes -= producer.heapBytes();
+            producer.keepLastBatch();
+            heapBytes += producer.heapBytes();
+        }
     }
 
     /** Creates a producer that may have been here before. */

@@ -52,6 +52,15 @@ public final class StateVersion {
     /** Every leader records in the object store which pack ids it uses. */
     public static final int LINEAGE = 4;
 
+    /** An expected offset and a first writer epoch take account of the records that a transaction hides. */
+    public static final int HIDDEN_RECORDS = 4;
+
+    /** A forgotten producer may continue its sequence, so logs need not keep the producers of finished transactions. */
+    public static final int ANY_SEQUENCE = 4;
+
+    /** A producer whose transaction has timed out may abort it, and ask for the next epoch. */
+    public static final int TIMEOUT_RECOVERY = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

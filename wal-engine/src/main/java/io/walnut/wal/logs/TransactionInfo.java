@@ -6,7 +6,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * A transactional id, with its producer and its current or last transaction.
  *
- * @param previous the instance that has asked for the current epoch and may repeat that request, or null
+ * @param previous the instance that may ask for the current epoch, because it has done so before or the leader has aborted its
+ *     transaction; or null
  * @param sinceMs when the id got its status. For an open transaction, this is when its first log joined
  * @param logIds the logs of an open transaction, in the order in which they joined. Includes those that were deleted since
  */

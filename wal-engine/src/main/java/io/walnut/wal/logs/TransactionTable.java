@@ -116,6 +116,14 @@ final class TransactionTable {
     }
 
     Result end(Command.EndTransaction end, long nowMs) {
+        TransactionInfo last = byId.get(end.id());
+        if (index.version() >= StateVersion.TIMEOUT_RECOVERY
+                && !end.commit()
+                && last != null
+                && last.status() == Status.ABORTED
+                && end.producer().equals(last.previous())) {
+            return DONE; // the leader has aborted it already
+        }
         return withCurrent(end.id(), end.producer(), known -> {
             Status outcome = end.commit() ? Status.COMMITTED : Status.ABORTED;
             if (known.status() == Status.OPEN) {
@@ -138,10 +146,7 @@ final class TransactionTable {
                 continue;
             }
             if (known.status() == Status.OPEN) {
-                endInLogs(known, false);
-                // In the same epoch, the producer could join again and commit the second half of its transaction.
-                put(new TransactionInfo(
-                        known.id(), nextEpoch(known), null, known.timeoutMs(), Status.ABORTED, nowMs, List.of()));
+                abortAndFence(known, nowMs);
             } else {
                 byId.remove(known.id());
                 byProducer.remove(producerId);
@@ -151,14 +156,47 @@ final class TransactionTable {
         return DONE;
     }
 
+    /**
+     * Aborts the transactions that have records in a log that gets its first writer epoch, so that the new writer can read the whole log.
+     * Later epochs abort nothing: only the group coordinator writes transactions with an epoch, and its successor continues them.
+     */
+    void fenceWriters(LogState log, long nowMs) {
+        if (index.version() >= StateVersion.HIDDEN_RECORDS) {
+            for (OpenTransaction open : log.openTransactions()) {
+                if (open.offsets().size() > 0) {
+                    abortAndFence(
+                            Objects.requireNonNull(
+                                    byProducer.get(open.producer().producerId())),
+                            nowMs);
+                }
+            }
+            log.leaveHiddenEnd();
+        }
+    }
+
+    /** In the same epoch, the producer could join again and commit the second half of its transaction. */
+    private void abortAndFence(TransactionInfo known, long nowMs) {
+        endInLogs(known, false);
+        ProducerEpoch previous = index.version() >= StateVersion.TIMEOUT_RECOVERY
+                        && known.producer().epoch() < ProducerEpoch.MAX_EPOCH
+                ? known.producer()
+                : null;
+        put(new TransactionInfo(
+                known.id(), nextEpoch(known), previous, known.timeoutMs(), Status.ABORTED, nowMs, List.of()));
+    }
+
     private void endInLogs(TransactionInfo known, boolean commit) {
+        long producerId = known.producer().producerId();
         for (long logId : known.logIds()) {
             LogState log = index.byId.forChange(logId);
             if (log != null) {
-                if (commit) {
-                    OffsetRanges _ = log.leave(known.producer().producerId());
-                } else {
-                    index.abort(log, known.producer().producerId());
+                if (!commit) {
+                    index.abort(log, producerId);
+                } else if (log.leave(producerId).size() > 0 && index.version() >= StateVersion.HIDDEN_RECORDS) {
+                    log.markEndAsHidden();
+                }
+                if (index.version() >= StateVersion.ANY_SEQUENCE) {
+                    log.keepLastBatch(producerId);
                 }
             }
         }
@@ -224,8 +262,11 @@ final class TransactionTable {
         return byId.get(id);
     }
 
-    /** Returns whether a producer is the current one of an id. Its next transaction continues its sequence in each log. */
-    boolean isCurrent(ProducerState producer) {
+    /** Returns whether a log must keep a producer, however long it has been idle. */
+    boolean needs(LogState log, ProducerState producer) {
+        if (index.version() >= StateVersion.ANY_SEQUENCE) {
+            return log.openTransaction(producer.id) != null;
+        }
         TransactionInfo known = byProducer.get(producer.id);
         return known != null && known.producer().epoch() == producer.epoch;
     }

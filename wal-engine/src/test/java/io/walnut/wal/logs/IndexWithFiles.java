@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** An index of version 3 with its files in memory, which a test can restart from an image. */
+/** An index with its files in memory, which a test can restart from an image. */
 final class IndexWithFiles {
     private final long heapBatches;
     private IndexMaintenance maintenance;
@@ -16,9 +16,13 @@ final class IndexWithFiles {
     LogIndex index = new LogIndex();
 
     IndexWithFiles(long heapBatches) throws IOException {
+        this(heapBatches, StateVersion.latest());
+    }
+
+    IndexWithFiles(long heapBatches, int version) throws IOException {
         this.heapBatches = heapBatches;
         maintenance = new IndexMaintenance(index, storage, null, heapBatches, () -> {});
-        apply(new Command.Upgrade(StateVersion.latest()));
+        apply(new Command.Upgrade(version));
     }
 
     Result apply(Command command) {

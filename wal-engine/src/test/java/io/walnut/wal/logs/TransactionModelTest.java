@@ -37,6 +37,7 @@ class TransactionModelTest {
     private final IndexWithFiles logs;
     private final Map<String, ModelLog> model = new TreeMap<>();
     private final Map<String, ModelId> ids = new TreeMap<>();
+    private final Map<String, ProducerEpoch> timedOut = new HashMap<>();
     private final Set<Reason> seen = EnumSet.noneOf(Reason.class);
     private long nowMs;
 
@@ -121,6 +122,9 @@ class TransactionModelTest {
             Reason refusal = stale
                     ? Reason.FENCED
                     : known.status == Status.OPEN || known.status == outcome ? null : Reason.TRANSACTION_STATE;
+            if (!commit && known.status == Status.ABORTED && producer.equals(timedOut.get(id))) {
+                refusal = null;
+            }
             if (expect(refusal, new Command.EndTransaction(nowMs, id, producer, commit))
                     && known.status == Status.OPEN) {
                 end(known, commit);
@@ -188,6 +192,7 @@ class TransactionModelTest {
         new TreeMap<>(ids).forEach((id, known) -> {
             if (known.status == Status.OPEN && nowMs - known.sinceMs >= TIMEOUT_MS) {
                 end(known, false);
+                timedOut.put(id, known.producer);
                 ids.put(id, new ModelId(known.plusEpochs(1), Status.ABORTED, nowMs));
             } else if (known.status != Status.OPEN && nowMs - known.sinceMs >= IDLE_MS) {
                 ids.remove(id);

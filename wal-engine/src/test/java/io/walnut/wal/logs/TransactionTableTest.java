@@ -24,13 +24,18 @@ class TransactionTableTest {
     private static final ProducerEpoch FIRST = new ProducerEpoch(7, 0);
     private static final long DAY_MS = 86_400_000;
 
-    private final IndexWithFiles logs;
+    private IndexWithFiles logs;
 
     TransactionTableTest() throws IOException {
-        logs = new IndexWithFiles(1_000_000);
+        logs = begin(StateVersion.latest());
+    }
+
+    private static IndexWithFiles begin(int version) throws IOException {
+        var logs = new IndexWithFiles(1_000_000, version);
         logs.apply(new Command.Create(0, "a"));
         logs.apply(init("t", null));
         logs.apply(join(5, FIRST));
+        return logs;
     }
 
     private static Command init(String id, @Nullable ProducerEpoch expected) {
@@ -55,6 +60,99 @@ class TransactionTableTest {
 
     private LogInfo log() {
         return logs.index.describe(1).orElseThrow();
+    }
+
+    private static AppendItem conditional(long expectedOffset, long writerEpoch) {
+        return new AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(1), expectedOffset, writerEpoch);
+    }
+
+    private static AppendItem continuing(long producerId, long sequence) {
+        return new AppendItem(
+                1, producerId, 0, sequence, 1, 0, ByteBuffer.allocate(1), Command.ANY_SEQUENCE, Command.NO_EPOCH);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+    void anEndThatWasSeenDuringATransactionIsNeverAccepted(boolean commit, boolean atomic) throws Exception {
+        append(item(7, 0, 0).inTransaction(), item(0, 0, 0));
+        List<AppendItem> items = List.of(conditional(2, Command.NO_EPOCH));
+        Command stale = atomic ? new Command.Transaction(5, items, List.of()) : new Command.Append(5, items);
+        assertThat(logs.refusal(stale)).isEqualTo(Reason.OFFSET_MISMATCH);
+
+        logs.apply(end(commit));
+        for (int writer = 0; writer < 2; writer++) {
+            logs.restart();
+            assertThat(logs.refusal(stale)).isEqualTo(Reason.OFFSET_MISMATCH);
+        }
+        assertThat(append(conditional(3, Command.NO_EPOCH))).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aFirstWriterEpochAbortsTheOpenTransaction(boolean byAppend) {
+        append(item(7, 0, 0).inTransaction());
+        logs.apply(
+                byAppend
+                        ? new Command.Append(5, List.of(conditional(Command.ANY_OFFSET, 1)))
+                        : new Command.Fence("a", 1, 1));
+
+        assertThat(logs.index.stableOffset(1)).hasValue(log().endOffset());
+        assertThat(logs.refusal(end(true))).isEqualTo(Reason.FENCED);
+        assertThat(logs.index.locate(1, 0, 9)).hasSize(byAppend ? 1 : 0);
+    }
+
+    @Test
+    void aWriterCanRelyOnTheEndAfterItsFence() {
+        append(item(7, 0, 0).inTransaction());
+        logs.apply(end(true));
+        logs.apply(new Command.Fence("a", 1, 1));
+
+        assertThat(append(conditional(log().endOffset(), 1))).isNull();
+    }
+
+    @Test
+    void version3KeepsItsResults() throws Exception {
+        logs = begin(3);
+        append(item(7, 0, 0).inTransaction());
+        assertThat(append(continuing(8, 5))).isEqualTo(Reason.OUT_OF_SEQUENCE);
+        assertThat(append(conditional(1, 1))).isNull();
+        assertThat(logs.refusal(end(true))).isNull();
+        assertThat(append(conditional(2, 1))).isNull();
+
+        logs.apply(join(5, FIRST));
+        logs.index.transactionExpiry(105, DAY_MS, 10).forEach(logs::apply);
+        assertThat(logs.refusal(end(false))).isEqualTo(Reason.FENCED);
+        assertThat(logs.refusal(init("t", FIRST))).isEqualTo(Reason.FENCED);
+    }
+
+    @Test
+    void aProducerContinuesInTheNextEpochAfterATimeout() {
+        logs.index.transactionExpiry(105, DAY_MS, 10).forEach(logs::apply);
+
+        assertThat(logs.refusal(end(true))).isEqualTo(Reason.FENCED);
+        assertThat(logs.refusal(end(false))).isNull();
+        assertThat(logs.refusal(join(106, FIRST))).isEqualTo(Reason.FENCED);
+        assertThat(logs.apply(init("t", FIRST))).isEqualTo(new Result.Initialized(new ProducerEpoch(7, 1)));
+    }
+
+    @Test
+    void theProducerOfAFinishedTransactionIsSmallExpiresAndCanContinue() {
+        append(item(7, 0, 0).inTransaction());
+        HeapUsage.Amount small = logs.index.heapUsage().producers();
+        IntStream.range(1, 40).forEach(i -> append(item(7, 0, i).inTransaction()));
+        logs.apply(end(true));
+        assertThat(logs.index.heapUsage().producers()).isEqualTo(small);
+
+        var idle = new IdleProducers(DAY_MS);
+        idle.search(logs.index, 2 * DAY_MS).steps().forEach(step -> logs.apply(idle.command(2 * DAY_MS, step)));
+        assertThat(logs.index.producer(1, 7)).isEmpty();
+
+        logs.apply(join(2 * DAY_MS, FIRST));
+        assertThat(append(item(7, 0, 40).inTransaction())).isEqualTo(Reason.OUT_OF_SEQUENCE);
+        assertThat(append(continuing(7, 40).inTransaction(), continuing(7, 40).inTransaction()))
+                .isNull();
+        assertThat(append(continuing(7, 42).inTransaction())).isEqualTo(Reason.OUT_OF_SEQUENCE);
+        assertThat(log().endOffset()).isEqualTo(41);
     }
 
     @Test
@@ -164,7 +262,8 @@ class TransactionTableTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aLogKeepsAnIdleProducerUntilItsIdExpiresOrBeginsAnotherEpoch(boolean expires) {
+    void version3KeepsAnIdleProducerUntilItsIdExpiresOrBeginsAnotherEpoch(boolean expires) throws Exception {
+        logs = begin(3);
         var idle = new IdleProducers(DAY_MS);
         append(item(7, 0, 0).inTransaction());
         logs.apply(end(true));
