@@ -17,10 +17,12 @@ import io.walnut.node.objects.ObjectStores;
 import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +33,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Backups, restores and clones of a node whose log "orders" is archived in an encrypted directory. */
 @Tag("full")
@@ -249,37 +253,145 @@ class TieredBackupTest {
         }
     }
 
-    @Test
-    void aDamagedPackFailsABackupAndADamagedBlockFailsARestore() throws Exception {
-        start("1h");
+    /** Archives four records in two packs, and returns the files. */
+    private List<Path> twoPacks() throws InterruptedException {
         archive(walnut, 3, 500_000);
         archive(walnut, 1, 1000);
-        String name = tier.relativize(
-                        filesIn(filesIn(tier.resolve("packs")).getFirst()).getLast())
-                .toString();
-        byte[] pack;
-        try (ObjectStore store = ObjectStores.open(
-                source.config(1, "test", directory, settings).tierStore().orElseThrow())) {
-            pack = store.get(name).orElseThrow();
+        return filesIn(filesIn(tier.resolve("packs")).getFirst());
+    }
+
+    private ObjectStore openTier() throws Exception {
+        return ObjectStores.open(
+                source.config(1, "test", directory, settings).tierStore().orElseThrow());
+    }
+
+    private String restorePacks(int exitCode, String... more) {
+        List<Object> arguments = new ArrayList<>(List.of(
+                "backup",
+                "restore-packs",
+                backups,
+                "--endpoints",
+                source.endpoints(),
+                "--set=node.id=n1",
+                "--set=node.data-dir=" + directory,
+                "--set=node.bind-host=127.0.0.1",
+                "--set=cluster.id=test",
+                "--set=cluster.peers=" + source.peers()));
+        settings.forEach((key, value) -> arguments.add("--set=" + key + "=" + value));
+        arguments.addAll(List.of(more));
+        return run(exitCode, arguments.toArray());
+    }
+
+    @Test
+    void aLostPackMakesBackupsIncompleteButSavesAllOtherRecords() throws Exception {
+        start("1h");
+        backUp();
+        String name = tier.relativize(twoPacks().getLast()).toString();
+        walnut.createLog("local");
+        walnut.append("local", randomRecord(10));
+        try (ObjectStore store = openTier();
+                Members target = new Members(1);
+                Walnut client = Walnut.connect(target.endpoints())) {
+            byte[] pack = store.get(name).orElseThrow();
             store.put(name, new byte[pack.length]);
             assertThat(run(7, "backup", "create", backups, "--endpoints", source.endpoints()))
                     .contains("the archive is damaged", name);
             store.delete(name);
             assertThat(run(7, "backup", "create", backups, "--endpoints", source.endpoints()))
                     .contains("the archive is damaged", name);
-            assertThat(json("backup", "ls", backups)).isEmpty();
+
+            assertThat(run(7, "backup", "verify", backups)).contains("\"incomplete\"");
+            assertThat(json("backup", "prune", backups, "--keep=1").get("kept").asInt())
+                    .isEqualTo(3);
+            assertThat(restorePacks(7)).contains(name, "lost");
+            assertThat(run(
+                            1,
+                            "backup",
+                            "restore-log",
+                            backups,
+                            "orders",
+                            "--as=again",
+                            "--endpoints",
+                            source.endpoints()))
+                    .contains("--skip-to 4");
+            assertThat(restore(7, target, settings)).contains(name, "--allow-incomplete");
+            restoreAndStart(target, "--allow-incomplete");
+            assertThat(content(client, "local")).isEqualTo(content(walnut, "local"));
+
             store.put(name, pack);
         }
         backUp();
-        Files.delete(backups.resolve("blocks", Hashing.sha256().hashBytes(pack).toString()));
+        run(0, "backup", "verify", backups);
+        assertThat(json("backup", "prune", backups, "--keep=1").get("kept").asInt())
+                .isOne();
+    }
+
+    @Test
+    void lostAndDamagedPacksArePutBackFromABackup() throws Exception {
+        start("1h");
+        List<Path> packs = twoPacks();
+        backUp();
+        Files.delete(packs.getFirst());
+        Files.write(packs.getLast(), Arrays.copyOf(Files.readAllBytes(packs.getLast()), 500));
+        run(0, "backup", "create", backups, "--endpoints", source.endpoints(), "--full");
+        run(0, "backup", "prune", backups, "--keep=1");
+        String first = tier.relativize(packs.getFirst()).toString();
+        String last = tier.relativize(packs.getLast()).toString();
+
+        assertThat(restorePacks(2, "other.pack")).contains("needs no pack");
+        assertThat(restorePacks(1, "--set=tier.location=" + Files.createDirectory(directory.resolve("wrong"))))
+                .contains("still cannot read");
+        assertThat(restorePacks(0, first)).contains(first, "restored").doesNotContain(last);
+        assertThat(restorePacks(0)).contains(last, "restored").doesNotContain(first);
+
+        assertThat(content(walnut, "orders")).hasSize(4);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aFailedRestoreContinuesFromItsIntactCopies(boolean intact) throws Exception {
+        start("1h");
+        byte[] pack;
+        try (ObjectStore store = openTier()) {
+            pack = store.get(tier.relativize(twoPacks().getLast()).toString()).orElseThrow();
+        }
+        backUp();
+        Path block = backups.resolve("blocks", Hashing.sha256().hashBytes(pack).toString());
+        Files.delete(block);
         run(7, "backup", "verify", backups);
         run(7, "backup", "restore-log", backups, "orders", "--as=again", "--endpoints", source.endpoints());
-        Path other = Files.createDirectory(directory.resolve("other"));
-        try (Members target = new Members(1)) {
-            restore(7, target, Map.of("tier.location", other.toString(), "wal.segment-size", "16MiB"));
+        tier = Files.createDirectory(directory.resolve("other"));
+        settings.put("tier.location", tier.toString());
+
+        try (Members target = new Members(1);
+                Walnut client = Walnut.connect(target.endpoints())) {
+            assertThat(restore(7, target, settings)).contains("continues from the copied packs");
+            Path copy = filesIn(filesIn(tier.resolve("packs")).getFirst()).getFirst();
+            Path before = Files.createLink(directory.resolve("before"), copy);
+            Path unfinished = Files.createFile(Path.of(copy + ".1.tmp"));
+            if (!intact) {
+                Files.write(copy, new byte[100]);
+            }
+            Files.write(block, pack);
+
+            assertThat(restoreAndStart(target)).isEqualTo(copy.getParent());
+
+            assertThat(Files.isSameFile(copy, before)).isEqualTo(intact);
+            assertThat(unfinished).doesNotExist();
+            assertThat(content(client, "orders")).isEqualTo(content(walnut, "orders"));
         }
-        assertThat(filesIn(other.resolve("packs")).getFirst())
-                .as("the first pack was removed again")
-                .isEmptyDirectory();
+    }
+
+    @Test
+    void aPruneKeepsTheLastGoodBackup() throws Exception {
+        start("1h");
+        backUp();
+        walnut.append("orders", Record.of("first order".getBytes(StandardCharsets.UTF_8)));
+        backUp();
+        BackupTest.damageBelow(backups);
+
+        assertThat(run(7, "backup", "prune", backups, "--keep=1")).contains("does not match its hash");
+
+        assertThat(json("backup", "ls", backups)).hasSize(2);
     }
 }

@@ -19,10 +19,16 @@ public final class ObjectStores {
 
     /** Opens the store of a node's archived records. A change of the key file takes effect at the next request. */
     public static ObjectStore open(ObjectStoreConfig config) throws IOException {
+        return open(config, ThrottleWait.NONE);
+    }
+
+    /** Opens the same store for a caller that can wait. */
+    public static ObjectStore open(ObjectStoreConfig config, ThrottleWait throttling) throws IOException {
         try {
             Supplier<EncryptionKeys> keys =
                     config.keyFile().isPresent() ? reloading(config.keyFile().get()) : null;
-            return new EncryptedObjectStore(openUnencrypted(config, System.getenv()), keys, config.readUnencrypted());
+            return new EncryptedObjectStore(
+                    openUnencrypted(config, System.getenv(), throttling), keys, config.readUnencrypted());
         } catch (IllegalArgumentException e) {
             throw new IOException("cannot use tier.location " + config.location() + ": " + e.getMessage(), e);
         } catch (NoClassDefFoundError e) {
@@ -40,6 +46,12 @@ public final class ObjectStores {
      */
     public static ObjectStore openUnencrypted(ObjectStoreConfig config, Map<String, String> environment)
             throws IOException {
+        return openUnencrypted(config, environment, ThrottleWait.NONE);
+    }
+
+    /** Opens the same store for a caller that can wait. */
+    public static ObjectStore openUnencrypted(
+            ObjectStoreConfig config, Map<String, String> environment, ThrottleWait throttling) throws IOException {
         try {
             String _ = ObjectStoreConfig.checkLocation(config.location());
         } catch (IllegalArgumentException e) {
@@ -47,7 +59,7 @@ public final class ObjectStores {
         }
         if (config.isS3()) {
             try {
-                return new S3ObjectStore(config, environment);
+                return new S3ObjectStore(config, environment, throttling);
             } catch (UncheckedIOException e) {
                 throw new IOException(e.getMessage(), e);
             }

@@ -15,6 +15,7 @@ import java.util.Base64;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -32,6 +33,8 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 final class S3ObjectStore implements ObjectStore {
     private static final int MAX_PAGES = 100_000;
     private static final int RANGE_NOT_SATISFIABLE = 416;
+    private static final int SERVER_ERROR = 500;
+    private static final Set<Integer> THROTTLING = Set.of(429, 503, 509);
     private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-\\d+/(\\d{1,18})");
 
     @FunctionalInterface
@@ -46,11 +49,14 @@ final class S3ObjectStore implements ObjectStore {
     private final String address;
 
     private final AwsClients clients;
+    private final ThrottleWait throttling;
 
-    S3ObjectStore(ObjectStoreConfig config, Map<String, String> environment) throws IOException {
+    S3ObjectStore(ObjectStoreConfig config, Map<String, String> environment, ThrottleWait throttling)
+            throws IOException {
         URI location = URI.create(config.location());
         AwsVariables variables = new AwsVariables(config.s3(), environment);
         this.config = config;
+        this.throttling = throttling;
         this.bucket = location.getAuthority();
         this.prefix = location.getPath().replaceFirst("/?$", "/").substring(1);
         this.address = variables
@@ -240,6 +246,10 @@ final class S3ObjectStore implements ObjectStore {
     }
 
     private <T> T call(S3Call<T> request) throws IOException {
+        return throttling.run(() -> attempt(request));
+    }
+
+    private <T> T attempt(S3Call<T> request) throws IOException {
         try {
             var _ = clients.credentials().resolveCredentials();
         } catch (RuntimeException e) {
@@ -249,7 +259,11 @@ final class S3ObjectStore implements ObjectStore {
             return request.with(clients.s3());
         } catch (S3Exception e) {
             throw failure(
-                    address + " answered ", e, "; check the bucket, the region, the credentials and their permissions");
+                    address + " answered ",
+                    e,
+                    e.statusCode() >= SERVER_ERROR
+                            ? "; the store has failed, so try again later"
+                            : "; check the bucket, the region, the credentials and their permissions");
         } catch (RuntimeException e) {
             throw failure("no answer from " + address + ": ", e, "");
         }
@@ -263,8 +277,10 @@ final class S3ObjectStore implements ObjectStore {
         for (Throwable cause : Throwables.getCausalChain(failure)) {
             switch (cause) {
                 case AwsServiceException refusal -> {
-                    return new IOException(
-                            what + (refusal.statusCode() + " " + AwsClients.errorCode(refusal)).strip() + advice);
+                    String answer = what + (refusal.statusCode() + " " + AwsClients.errorCode(refusal)).strip();
+                    return refusal.isThrottlingException() || THROTTLING.contains(refusal.statusCode())
+                            ? new ThrottledException(answer + ": it is overloaded, or limits the rate of requests")
+                            : new IOException(answer + advice);
                 }
                 case AwsHttpClient.UntrustedServerException _ -> {
                     return new IOException(

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -105,9 +106,40 @@ class ObjectStoreTest {
         try (LocalS3 s3 = new LocalS3();
                 ObjectStore store = LocalS3.open("s3://bucket", s3.variables())) {
             s3.failures.addAll(Collections.nCopies(6, 503));
-            assertThatThrownBy(() -> store.get("f/a")).hasMessageContaining("answered 503");
+            assertThatThrownBy(() -> store.get("f/a"))
+                    .hasMessageContaining("answered 503")
+                    .hasMessageNotContaining("credentials");
             assertThat(s3.failures).hasSize(1);
         }
+    }
+
+    @Test
+    @Tag("full")
+    void aCommandWaitsOutThrottling() throws IOException {
+        S3Config config = S3Config.of(S3Config.CredentialSource.STATIC, true, Duration.ofMinutes(1));
+        try (LocalS3 s3 = new LocalS3();
+                ObjectStore store = ObjectStores.openUnencrypted(
+                        new ObjectStoreConfig("s3://bucket", config, Optional.empty(), false),
+                        s3.variables(),
+                        ThrottleWait.TEN_MINUTES)) {
+            s3.failures.addAll(Collections.nCopies(6, 503));
+
+            store.put("f/a", new byte[] {7});
+
+            assertThat(store.get("f/a")).contains(new byte[] {7});
+        }
+    }
+
+    @Test
+    void theWaitForAThrottlingStoreEnds() {
+        AtomicLong millis = new AtomicLong();
+        var wait = new ThrottleWait(Duration.ofMinutes(10), () -> millis.get() * 1_000_000, millis::addAndGet);
+
+        assertThatThrownBy(() -> wait.run(() -> {
+                    throw new ThrottledException("slow down");
+                }))
+                .hasMessageContainingAll("slow down", "after 10 minutes");
+        assertThat(millis).hasValueBetween(600_000, 620_000);
     }
 
     @Test

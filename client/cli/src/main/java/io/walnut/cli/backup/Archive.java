@@ -131,18 +131,25 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
 
     record Pruned(List<BackupId> removed, int kept, int blocks) {}
 
-    /** Removes the backups from before a time, except the newest {@code keep}, and then all blocks that no backup needs. */
+    /**
+     * Removes the backups from before a time, and then all blocks that no backup needs. The newest {@code keep} complete
+     * backups stay, and so do all later ones, each of which may have records that were lost afterwards.
+     */
     Pruned prune(int keep, Instant before, boolean dryRun) throws IOException, InterruptedException {
         var _ = find(null); // a mistyped location must not get a lock
         try (ArchiveLock lock = new ArchiveLock(location, ArchiveLock.PRUNE, clock)) {
             List<BackupId> kept = new ArrayList<>(find(null));
+            List<BackupId> complete = kept.stream().filter(BackupId::complete).toList();
             List<BackupId> removed = kept.stream()
-                    .limit(Math.max(0, kept.size() - keep))
+                    .limit(complete.size() < keep ? 0 : kept.indexOf(complete.get(complete.size() - keep)))
                     .filter(id -> id.time().isBefore(before))
                     .toList();
             kept.removeAll(removed);
             List<String> unused = unusedBy(kept);
             if (!dryRun) {
+                if (!removed.isEmpty()) {
+                    requireReplaces(complete.getLast(), removed, lock);
+                }
                 for (BackupId id : removed) {
                     lock.keep();
                     location.delete(BACKUPS + "/" + id);
@@ -157,7 +164,27 @@ record Archive(ObjectStore location, InstantSource clock) implements AutoCloseab
         }
     }
 
-    /** Fails if one of the backups is incomplete, because an older one may then be the last good one. */
+    /** Verifies a backup, except the blocks that it shares with all the removed ones: damage there would make those useless too. */
+    private void requireReplaces(BackupId newest, List<BackupId> removed, ArchiveLock lock)
+            throws IOException, InterruptedException {
+        List<String> blocks = read(newest).blocks();
+        Set<String> shared = new HashSet<>(blocks);
+        for (BackupId id : removed) {
+            lock.keep();
+            try {
+                shared.retainAll(Set.copyOf(read(id).blocks()));
+            } catch (DamagedBackupException e) {
+                // This one is useless already.
+            }
+        }
+        var _ = Parallel.map(
+                blocks.stream().filter(hash -> !shared.contains(hash)).toList(), hash -> {
+                    lock.keep();
+                    return block(hash).length;
+                });
+    }
+
+    /** Fails if one of the backups lacks blocks, because an older one may then be the last good one. */
     private List<String> unusedBy(List<BackupId> kept) throws IOException {
         Set<String> present = Set.copyOf(location.list(BLOCKS));
         Set<String> needed = new HashSet<>();

@@ -5,6 +5,7 @@ import io.walnut.node.config.S3Config;
 import io.walnut.node.objects.EncryptionKeys;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.objects.ObjectStores;
+import io.walnut.node.objects.ThrottleWait;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -51,7 +52,7 @@ final class ArchiveOptions {
         EncryptionKeys keys = keyFile == null ? null : EncryptionKeys.read(keyFile);
         ObjectStore store;
         try {
-            store = ObjectStores.openUnencrypted(config(command), System.getenv());
+            store = ObjectStores.openUnencrypted(config(command), System.getenv(), ThrottleWait.TEN_MINUTES);
         } catch (IllegalArgumentException e) {
             throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);
         }

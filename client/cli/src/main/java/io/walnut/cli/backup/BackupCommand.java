@@ -9,6 +9,7 @@ import io.walnut.client.Walnut;
 import io.walnut.node.objects.ObjectLock;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -41,7 +42,8 @@ import picocli.CommandLine.Spec;
             BackupCommand.Ls.class,
             BackupCommand.Verify.class,
             BackupCommand.Prune.class,
-            RestoreLogCommand.class
+            RestoreLogCommand.class,
+            RestorePacksCommand.class
         })
 public final class BackupCommand implements Runnable {
     final Terminal terminal;
@@ -139,6 +141,9 @@ public final class BackupCommand implements Runnable {
         int run(Archive archive, Terminal terminal) throws IOException, InterruptedException {
             try (Walnut walnut = client.connect(terminal);
                     BackupRun run = new BackupRun(archive, full)) {
+                List<String> nodes = sources.list(walnut, client.endpoints, "").stream()
+                        .map(SnapshotSources.Source::address)
+                        .toList();
                 Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, snapshot -> {
                     if (snapshot.nodeEncryptsArchive() && options.keyFile == null) {
                         spec.commandLine()
@@ -146,7 +151,7 @@ public final class BackupCommand implements Runnable {
                                 .println(
                                         "walnut: warning: the cluster encrypts its archive, but this backup is plaintext; to encrypt it, use --key-file and a new location");
                     }
-                    return run.store(snapshot);
+                    return run.store(snapshot, nodes);
                 });
                 if (lockFor != null) {
                     run.lock(
@@ -159,7 +164,18 @@ public final class BackupCommand implements Runnable {
                         row(BackupId.parse(backup.id()).orElseThrow(), backup);
                 row.put("copied_bytes", run.copiedBytes());
                 client.output().print(terminal, row);
-                return ExitCode.OK;
+                List<Pack> lost = run.lostPacks();
+                if (lost.isEmpty()) {
+                    return ExitCode.OK;
+                }
+                spec.commandLine()
+                        .getErr()
+                        .println(
+                                "walnut: the archive is damaged: backup " + backup.id() + " has everything except "
+                                        + lost.getFirst().name()
+                                        + (lost.size() > 1 ? " and " + (lost.size() - 1) + " more" : "")
+                                        + ". Run 'walnut cluster scrub', and see docs/operate/backup.md, \"Incomplete backups\"");
+                return ExitCode.DAMAGED;
             }
         }
     }
@@ -190,7 +206,8 @@ public final class BackupCommand implements Runnable {
     @Command(
             name = "verify",
             mixinStandardHelpOptions = true,
-            description = "Read backups and check every byte. Exits with 7 if one is damaged.")
+            description =
+                    "Read backups and check every byte. Exits with 7 if one is damaged, or the newest is incomplete.")
     static final class Verify extends OnArchive {
         @Mixin
         OutputOption form;
@@ -204,17 +221,18 @@ public final class BackupCommand implements Runnable {
             List<Map<String, @Nullable Object>> rows = new ArrayList<>();
             Set<String> good = ConcurrentHashMap.newKeySet();
             int code = ExitCode.OK;
-            for (BackupId id : archive.find(backup)) {
+            List<BackupId> ids = archive.find(backup);
+            for (BackupId id : ids) {
                 Optional<String> problem = archive.verify(id, good);
                 Map<String, @Nullable Object> row = new LinkedHashMap<>();
                 row.put("id", id.toString());
-                row.put("state", problem.isEmpty() ? "ok" : "damaged");
+                row.put("state", problem.isPresent() ? "damaged" : id.complete() ? "ok" : "incomplete");
                 row.put("error", problem.orElse(null));
                 rows.add(row);
                 code = problem.isEmpty() ? code : ExitCode.DAMAGED;
             }
             form.output().print(terminal, List.of("id", "state", "error"), rows);
-            return code;
+            return ids.getLast().complete() ? code : ExitCode.DAMAGED;
         }
     }
 
@@ -230,7 +248,7 @@ public final class BackupCommand implements Runnable {
                 names = "--keep",
                 paramLabel = "COUNT",
                 required = true,
-                description = "Keep this many of the newest backups, at least 1.")
+                description = "Keep this many of the newest complete backups, at least 1.")
         int keep;
 
         @Option(

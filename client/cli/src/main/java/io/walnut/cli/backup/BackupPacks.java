@@ -5,17 +5,21 @@ import com.google.common.cache.CacheBuilder;
 import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.snapshot.Parallel;
+import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
-/** The packs in some backups, as a read-only store. It ignores which cluster a name belongs to. */
+/** The packs in the backups of a location, as a read-only store. It ignores which cluster a name belongs to. */
 final class BackupPacks implements ObjectStore {
     private static final int CACHED_BLOCKS = 8;
 
@@ -26,24 +30,60 @@ final class BackupPacks implements ObjectStore {
             .maximumSize(CACHED_BLOCKS)
             .build();
 
+    private boolean searchedAll; // guarded by this, as is byFileName
+
+    /** @param backups where to look first. The others are read only when these lack a pack */
     BackupPacks(Archive archive, List<Backup> backups) {
         this.archive = archive;
         backups.forEach(backup ->
                 backup.packs().forEach(pack -> byFileName.put(pack.id().fileName(), pack)));
     }
 
-    Backup.StoredPack require(Pack pack) throws IOException {
-        Backup.StoredPack stored = byFileName.get(pack.id().fileName());
-        if (stored == null || !stored.matches(pack)) {
-            throw new IOException("that point needs " + pack.name()
-                    + ", which the cluster had deleted before the next backup; choose a backup with --backup");
+    private synchronized Backup.@Nullable StoredPack find(String fileName) throws IOException {
+        if (!searchedAll && !byFileName.containsKey(fileName)) {
+            for (BackupId id : archive.ids().reversed()) {
+                try {
+                    archive.read(id)
+                            .packs()
+                            .forEach(pack -> byFileName.putIfAbsent(pack.id().fileName(), pack));
+                } catch (DamagedBackupException e) {
+                    // Another backup may have the pack. 'ls' and 'verify' report this one.
+                }
+            }
+            searchedAll = true;
         }
-        return stored;
+        return byFileName.get(fileName);
     }
 
-    /** Reads and verifies a whole pack. */
+    boolean has(Pack pack) throws IOException {
+        Backup.StoredPack stored = find(pack.id().fileName());
+        return stored != null && stored.matches(pack);
+    }
+
+    /**
+     * Returns what to replay in place of a command that moves records into a pack which no backup has, as when the cluster has joined
+     * it into another one. The records then stay where they were before, and the backups have them there.
+     */
+    Optional<Command> substitute(Optional<ByteBuffer> command) throws IOException {
+        return command.isPresent()
+                        && BackupEntries.decode(command.get().duplicate()) instanceof Command.Archive(Pack pack, var _)
+                        && !has(pack)
+                ? Optional.of(new Command.Archive(pack, List.of()))
+                : Optional.empty();
+    }
+
+    /** Like {@link #read}, but returns empty if no backup has a good copy. */
+    Optional<byte[]> readIfIntact(Pack pack) throws IOException, InterruptedException {
+        try {
+            return has(pack) ? Optional.of(read(pack)) : Optional.empty();
+        } catch (DamagedBackupException e) {
+            return Optional.empty();
+        }
+    }
+
+    /** Reads and verifies a whole pack that some backup {@link #has}. */
     byte[] read(Pack pack) throws IOException, InterruptedException {
-        List<String> hashes = require(pack).blocks();
+        List<String> hashes = Objects.requireNonNull(find(pack.id().fileName())).blocks();
         byte[] bytes = new byte[pack.bytes()];
         var _ = Parallel.map(
                 IntStream.range(0, hashes.size()).boxed().toList(),
@@ -51,9 +91,14 @@ final class BackupPacks implements ObjectStore {
         return bytes;
     }
 
+    /** Returns whether some backup has a pack of this name. */
+    boolean hasFile(String fileName) throws IOException {
+        return find(fileName) != null;
+    }
+
     @Override
     public byte[] get(String name, long offset, int length) throws IOException {
-        Backup.StoredPack pack = byFileName.get(name.substring(name.lastIndexOf('/') + 1));
+        Backup.StoredPack pack = find(name.substring(name.lastIndexOf('/') + 1));
         if (pack == null) {
             throw new MissingObjectException(this, name);
         }
@@ -78,7 +123,7 @@ final class BackupPacks implements ObjectStore {
     }
 
     @Override
-    public void list(String folder, Consumer<String> names) {
+    public synchronized void list(String folder, Consumer<String> names) {
         byFileName.keySet().forEach(names);
     }
 

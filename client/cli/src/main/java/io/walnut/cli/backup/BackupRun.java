@@ -22,8 +22,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
@@ -45,6 +47,8 @@ final class BackupRun implements AutoCloseable {
 
     private final Archive archive;
     private final ArchiveLock lock;
+    private final BackupPacks earlierPacks;
+    private final Queue<Pack> lostPacks = new ConcurrentLinkedQueue<>();
     private final Map<String, Backup.Stored> byStamp = new HashMap<>();
     private final Map<PackId, Backup.StoredPack> knownPacks = new ConcurrentHashMap<>();
     private final Semaphore packMemory = new Semaphore(PACK_MEMORY_BYTES, true);
@@ -56,6 +60,7 @@ final class BackupRun implements AutoCloseable {
     /** @param full whether to copy and store everything again, which replaces damaged blocks */
     BackupRun(Archive archive, boolean full) throws IOException {
         this.archive = archive;
+        this.earlierPacks = new BackupPacks(archive, List.of());
         this.lock = new ArchiveLock(archive.location(), ArchiveLock.CREATE, archive.clock());
         try {
             if (!full) {
@@ -91,6 +96,11 @@ final class BackupRun implements AutoCloseable {
         return last == null ? "" : last.node();
     }
 
+    /** Returns the packs that the stored backup needs, but that neither the cluster nor an earlier backup had. */
+    List<Pack> lostPacks() {
+        return List.copyOf(lostPacks);
+    }
+
     long copiedBytes() {
         return copiedBytes.get();
     }
@@ -98,9 +108,11 @@ final class BackupRun implements AutoCloseable {
     /**
      * Stores the snapshot. After a failure, this can be called with that of another node.
      *
+     * @param others see {@link RemoteSnapshot#downloadIfIntact}
      * @throws WalCorruptException if the node's files are damaged
      */
-    Backup store(RemoteSnapshot snapshot) throws IOException, InterruptedException {
+    Backup store(RemoteSnapshot snapshot, List<String> others) throws IOException, InterruptedException {
+        lostPacks.clear();
         List<SnapshotFile> files = snapshot.files();
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try {
@@ -124,11 +136,11 @@ final class BackupRun implements AutoCloseable {
                 throw new WalCorruptException("the snapshot at index " + image.index() + " lacks an index file");
             }
             List<Backup.StoredPack> packs =
-                    Parallel.map(SnapshotImage.packs(imageFile), usage -> store(snapshot, usage)).stream()
+                    Parallel.map(SnapshotImage.packs(imageFile), usage -> store(snapshot, usage, others)).stream()
                             .flatMap(Optional::stream)
                             .toList();
             Backup backup = new Backup(
-                    new BackupId(snapshot.time(), snapshot.index()).toString(),
+                    new BackupId(snapshot.time(), snapshot.index(), lostPacks.isEmpty()).toString(),
                     snapshot.cluster(),
                     history,
                     snapshot.node(),
@@ -143,8 +155,6 @@ final class BackupRun implements AutoCloseable {
             throw e;
         } catch (DamagedBackupException e) {
             throw new IOException(e.getMessage() + "; run the command again with --full", e);
-        } catch (RemoteSnapshot.PackUnavailableException e) {
-            throw e.damaged ? new DamagedBackupException(String.valueOf(e.getMessage())) : e;
         } finally {
             DurableFiles.deleteTree(scratch);
         }
@@ -160,7 +170,7 @@ final class BackupRun implements AutoCloseable {
             });
             archive.location().lock(Archive.BACKUPS + "/" + backup.id(), retention);
         } catch (IOException e) {
-            throw new IOException("backup " + backup.id() + " is complete, but not locked: " + e.getMessage(), e);
+            throw new IOException("backup " + backup.id() + " is stored, but not locked: " + e.getMessage(), e);
         }
     }
 
@@ -199,7 +209,7 @@ final class BackupRun implements AutoCloseable {
     }
 
     /** An unused pack is stored if it can be read, because a restore to an earlier point may need it. */
-    private Optional<Backup.StoredPack> store(RemoteSnapshot snapshot, PackUsage usage)
+    private Optional<Backup.StoredPack> store(RemoteSnapshot snapshot, PackUsage usage, List<String> others)
             throws IOException, InterruptedException {
         Pack pack = usage.pack();
         Backup.StoredPack known = knownPacks.get(pack.id());
@@ -209,7 +219,17 @@ final class BackupRun implements AutoCloseable {
         int memory = Math.min(pack.bytes(), PACK_MEMORY_BYTES);
         packMemory.acquire(memory);
         try {
-            byte[] bytes = snapshot.download(pack);
+            Optional<byte[]> content = snapshot.downloadIfIntact(pack, others);
+            if (content.isEmpty()) {
+                content = earlierPacks.readIfIntact(pack);
+            }
+            if (content.isEmpty()) {
+                if (!usage.isUnused()) {
+                    lostPacks.add(pack);
+                }
+                return Optional.empty();
+            }
+            byte[] bytes = content.get();
             copiedBytes.addAndGet(bytes.length);
             Backup.StoredPack stored = new Backup.StoredPack(
                     pack.id().term(),
@@ -219,7 +239,7 @@ final class BackupRun implements AutoCloseable {
                     storeBlocks(new ByteArrayInputStream(bytes), bytes.length));
             knownPacks.put(pack.id(), stored);
             return Optional.of(stored);
-        } catch (RemoteSnapshot.PackUnavailableException e) {
+        } catch (RemoteSnapshot.PackReleasedException e) {
             if (usage.isUnused()) {
                 return Optional.empty();
             }

@@ -2,6 +2,7 @@ package io.walnut.cli.backup;
 
 import com.google.common.base.Throwables;
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
@@ -14,7 +15,6 @@ import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogSeries;
 import io.walnut.wal.logs.TransactionInfo;
-import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -46,11 +46,13 @@ final class BackupState implements AutoCloseable {
     /** The backups that hold the entries, by the last entry that is taken from each. */
     private final NavigableMap<Long, Backup> backups = new TreeMap<>();
 
+    private BackupPacks packs;
     private @Nullable ArchiveReader archived;
 
     /** @param directory a new directory, which closing deletes */
     BackupState(Archive archive, Path directory) throws IOException {
         this.archive = archive;
+        this.packs = new BackupPacks(archive, List.of());
         this.directory = Files.createDirectories(directory);
         this.state = new LogsState(directory, HEAP_BATCHES);
         this.entries = new BackupEntries(archive, directory);
@@ -60,6 +62,7 @@ final class BackupState implements AutoCloseable {
         Path image = archive.fetch(backup.imageAndIndexFiles(), directory.resolve("snapshot"))
                 .getFirst();
         backups.put(SnapshotImage.load(image, state).index(), backup);
+        packs = new BackupPacks(archive, List.of(backup));
     }
 
     /** Applies the entries of a later backup, up to {@code index}. */
@@ -103,20 +106,15 @@ final class BackupState implements AutoCloseable {
 
     private void apply(Backup later, Optional<ByteBuffer> command) throws IOException {
         long lsn = index() + 1;
-        if (command.isPresent() && !addsMissingPack(command.get(), later)) {
-            ByteBuffer _ = state.apply(lsn, command.get());
+        if (command.isPresent()) {
+            ByteBuffer _ = state.apply(
+                    lsn, packs.substitute(command).map(Command::encode).orElse(command.get()));
         }
         backups.values().removeIf(backup -> backup.id().equals(later.id()));
         backups.put(lsn, later);
         if (lsn % MAINTAIN_EVERY == 0) {
             while (state.maintain(Long.MAX_VALUE)) {}
         }
-    }
-
-    /** Without such a command, the records stay where they were before, and the backups have them there. */
-    private static boolean addsMissingPack(ByteBuffer command, Backup later) throws IOException {
-        return BackupEntries.decode(command.duplicate()) instanceof Command.Archive(Pack pack, var _)
-                && later.packs().stream().noneMatch(stored -> stored.matches(pack));
     }
 
     /** Aborts the open transactions, as a restore of the whole cluster does. Reads may begin afterwards. */
@@ -128,8 +126,7 @@ final class BackupState implements AutoCloseable {
                         state.apply(++lsn, new Command.EndTransaction(0, known.id(), known.producer(), false).encode());
             }
         }
-        archived =
-                new ArchiveReader(new BackupPacks(archive, List.copyOf(backups.values())), CACHE_BYTES, READ_TIMEOUT);
+        archived = new ArchiveReader(packs, CACHE_BYTES, READ_TIMEOUT);
     }
 
     /** Returns the last entry, or -1. */
@@ -159,6 +156,7 @@ final class BackupState implements AutoCloseable {
             if (e instanceof PageReader.UnreadableException unreadable
                     && Throwables.getCausalChain(e).stream()
                             .anyMatch(cause -> cause instanceof AcceptedLossException
+                                    || cause instanceof MissingObjectException
                                     || cause instanceof BackupEntries.MissingEntryException)) {
                 message += ". To go on without these records, add --skip-to " + unreadable.endOffset;
             }

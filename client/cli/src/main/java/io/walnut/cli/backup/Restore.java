@@ -5,6 +5,7 @@ import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.wal.BatchTooLargeException;
+import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Pack;
@@ -42,8 +43,10 @@ public final class Restore implements AutoCloseable {
      * Builds the directory of a member, and returns the last entry of the old cluster in it.
      *
      * @param scratch a directory on the same file system, which the caller deletes
+     * @param allowIncomplete whether to go on without the packs that the cluster had lost before the backup
      */
-    public long into(RaftOptions options, Path scratch, PackCopies copies) throws IOException, InterruptedException {
+    public long into(RaftOptions options, Path scratch, PackCopies copies, boolean allowIncomplete)
+            throws IOException, InterruptedException {
         long index = index(scratch);
         int before = countUpTo(index);
         List<Backup> used = new ArrayList<>();
@@ -54,17 +57,30 @@ public final class Restore implements AutoCloseable {
             }
             if (member.index() < index) {
                 used.add(read(before));
-                try (BackupEntries entries = new BackupEntries(archive, scratch)) {
-                    while (member.index() < index) {
-                        member.add(entries.read(used.getLast(), member.index() + 1));
+            }
+            BackupPacks packs = new BackupPacks(archive, used);
+            try (BackupEntries entries = new BackupEntries(archive, scratch)) {
+                while (member.index() < index) {
+                    WalRecord entry = entries.read(used.getLast(), member.index() + 1);
+                    Optional<Command> substitute = packs.substitute(EntryBytes.command(entry.payload()));
+                    if (substitute.isPresent()) {
+                        member.addInstead(entry, substitute.get());
+                    } else {
+                        member.add(entry);
                     }
                 }
             }
-            BackupPacks packs = new BackupPacks(archive, used);
+            List<Pack> present = new ArrayList<>();
             for (Pack pack : member.neededPacks()) {
-                var _ = packs.require(pack);
+                if (packs.has(pack)) {
+                    present.add(pack);
+                } else if (!allowIncomplete) {
+                    throw new DamagedBackupException("backup " + used.getFirst().id() + " lacks " + pack.name()
+                            + " (--allow-incomplete restores everything else)");
+                }
             }
-            copies.copy(member.neededPacks(), packs::read);
+            copies.copy(present, packs::read);
+            copies.deleteSurplus(packs);
             member.adoptPacks();
             member.finish();
             return index;
@@ -95,8 +111,10 @@ public final class Restore implements AutoCloseable {
                 Optional<LogInfo> found = state.logs().describe(log);
                 if (found.isPresent()) {
                     if (search && before < ids.size() && !state.replayUntilDeleted(read(before), found.get())) {
-                        err.println("walnut: no backup has the entry after index " + state.index()
-                                + ", so later records of the log are missing");
+                        throw new IOException("log '" + log + "' was deleted later than index " + state.index()
+                                + ", but no backup has the entries in between, so its last records may be missing. Nothing was restored; to restore the log up to offset "
+                                + state.logs().describe(log).orElseThrow().endOffset() + ", add --to-index "
+                                + state.index());
                     }
                     state.finish();
                     return state;

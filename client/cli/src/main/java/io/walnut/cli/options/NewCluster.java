@@ -48,9 +48,14 @@ public final class NewCluster {
 
     /** Returns the configuration of the member that has the data. */
     public NodeConfig first(Path directory) {
+        return first(directory, GroupKind.newPromotedId().toString());
+    }
+
+    /** The same with the id that an unfinished attempt has chosen. */
+    public NodeConfig first(Path directory, String clusterId) {
         try {
             NodeConfig _ = embedded(directory); // refuses keys about identity and ports
-            return firstMember(directory);
+            return firstMember(directory, clusterId);
         } catch (ConfigException | IllegalArgumentException e) {
             throw new ParameterException(
                     spec.commandLine(),
@@ -69,8 +74,7 @@ public final class NewCluster {
     }
 
     /** Also checks the configuration of every other member, before anything is changed. */
-    private NodeConfig firstMember(Path directory) throws ConfigException {
-        String clusterId = GroupKind.newPromotedId().toString();
+    private NodeConfig firstMember(Path directory, String clusterId) throws ConfigException {
         List<PeerConfig> members = NodeConfig.parsePeers(peers);
         List<NodeConfig> configs = new ArrayList<>();
         for (PeerConfig member : members) {

@@ -14,14 +14,17 @@ import io.walnut.node.Node;
 import io.walnut.node.StartException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.task.CriticalSection;
 import io.walnut.text.Printable;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -42,6 +45,9 @@ import picocli.CommandLine.Spec;
 public final class RestoreCommand implements Callable<Integer> {
     private static final String UNFINISHED = "restoring";
 
+    /** Holds the new cluster's id, which names the folder of the packs that are already copied. It never exists beside a finished member. */
+    private static final String ID_FILE = "restoring.id";
+
     @Mixin
     RestorePoint point;
 
@@ -51,6 +57,11 @@ public final class RestoreCommand implements Callable<Integer> {
             paramLabel = "DIR",
             description = "New or empty data directory of the first member.")
     Path directory;
+
+    @Option(
+            names = "--allow-incomplete",
+            description = "Restore an incomplete backup, without the packs that it lacks.")
+    boolean allowIncomplete;
 
     @Mixin
     NewCluster cluster;
@@ -75,6 +86,9 @@ public final class RestoreCommand implements Callable<Integer> {
         try (Restore restore = point.open();
                 DataDirectory data = DataDirectory.open(directory)) {
             requireEmpty(); // again, now that the directory is locked
+            if (Files.exists(directory.resolve(ID_FILE))) {
+                first = cluster.first(directory, earlierId());
+            }
             try {
                 index = build(restore, first, data);
             } finally {
@@ -105,16 +119,51 @@ public final class RestoreCommand implements Callable<Integer> {
         Path raft = DataDirectory.raftIn(scratch);
         try (PackCopies packs = new PackCopies(
                 first.tierStore(), first.groupId(), spec.commandLine().getErr())) {
-            long index = restore.into(Node.options(first, raft), scratch, packs);
+            long index = buildResumably(restore, first, scratch, packs);
             OwnerOnly.restrictTree(raft);
             CriticalSection.run(() -> {
                 cluster.writeFiles(first);
-                packs.keep();
+                Files.delete(directory.resolve(ID_FILE));
+                DurableFiles.syncDirectory(directory);
                 Files.move(raft, data.raft(), StandardCopyOption.ATOMIC_MOVE);
                 DurableFiles.syncDirectory(directory);
             });
             return index;
         }
+    }
+
+    private long buildResumably(Restore restore, NodeConfig first, Path scratch, PackCopies packs)
+            throws IOException, InterruptedException {
+        Path idFile = directory.resolve(ID_FILE);
+        boolean resumed = Files.exists(idFile);
+        DurableFiles.replace(idFile, StandardCharsets.UTF_8.encode(first.clusterId()));
+        packs.keep();
+        try {
+            return restore.into(Node.options(first, DataDirectory.raftIn(scratch)), scratch, packs, allowIncomplete);
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            if (packs.writtenFolder().isPresent()) {
+                spec.commandLine()
+                        .getErr()
+                        .println(Printable.of(
+                                "walnut: the next restore with this --dir continues from the copied packs; to give up, delete "
+                                        + directory + ", and "
+                                        + packs.writtenFolder().get()));
+            } else if (!resumed) {
+                Files.delete(idFile);
+            }
+            throw e;
+        }
+    }
+
+    private String earlierId() throws IOException {
+        Path file = directory.resolve(ID_FILE);
+        String id = Files.readString(file, StandardCharsets.ISO_8859_1);
+        if (!id.matches("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+                || GroupKind.of(UUID.fromString(id)) != GroupKind.PROMOTED) {
+            throw new IOException(
+                    file + " does not hold the id of a restored cluster; delete it to start from nothing");
+        }
+        return id;
     }
 
     /** Deletes the temporary files. If that leaves the directory without data, also undoes its creation. */
@@ -136,7 +185,9 @@ public final class RestoreCommand implements Callable<Integer> {
             return;
         }
         String allowed = "node\\.lock|lost\\+found"
-                + (Files.exists(directory.resolve("node.lock")) ? "|" + UNFINISHED + "|walnut-.+\\.yaml(\\.new)?" : "");
+                + (Files.exists(directory.resolve("node.lock"))
+                        ? "|" + UNFINISHED + "|(" + ID_FILE + "|walnut-.+\\.yaml)(\\.new)?"
+                        : "");
         try (Stream<Path> files = Files.list(directory)) {
             if (!files.allMatch(file -> file.getFileName().toString().matches(allowed))) {
                 throw new IOException(

@@ -45,7 +45,7 @@ class GracefulStopTest {
             walnut.createLog("orders");
             walnut.append("orders", Record.of(new byte[1]));
             try (RemoteSnapshot snapshot = new RemoteSnapshot(walnut.admin(), node.endpoints(), false)) {
-                Backup _ = run.store(snapshot);
+                Backup _ = run.store(snapshot, List.of());
             }
         }
     }

@@ -7,6 +7,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.snapshot.SnapshotFile;
+import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.raft.vote.GroupKind;
@@ -58,7 +59,8 @@ class RestoreTest {
             assertThatThrownBy(() -> restore.into(
                             options,
                             directory,
-                            new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter()))))
+                            new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter())),
+                            false))
                     .hasMessageContainingAll("needs entry " + missing, "--backup " + id);
         }
     }
@@ -91,7 +93,7 @@ class RestoreTest {
     }
 
     @Test
-    void aSingleLogIsReadFromItsEntriesIfNoBackupHasItsPack(@TempDir Path directory) throws Exception {
+    void recordsComeFromTheirEntriesIfNoBackupHasTheirPack(@TempDir Path directory) throws Exception {
         Pack pack = new Pack(new PackId(1, 1), "history", 100, 0);
         Archive archive = backUp(
                 List.of(
@@ -114,6 +116,13 @@ class RestoreTest {
                 BackupState state = restore.stateWith("a", false, directory, new PrintWriter(new StringWriter()))) {
             assertThat(state.read(state.logs().describe("a").orElseThrow(), 0).runs())
                     .hasSize(1);
+
+            RaftOptions options = options(directory);
+            var copies = new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter()));
+            assertThat(restore.into(options, directory, copies, false)).isEqualTo(3);
+            SnapshotStore snapshots = new SnapshotStore(options.groupDirectory());
+            snapshots.open();
+            assertThat(snapshots.trimFloor()).as("the entry with the record").isEqualTo(2);
         }
     }
 
@@ -163,7 +172,7 @@ class RestoreTest {
                         List.of(Archive.hash(bytes))));
             }
         }
-        BackupId id = new BackupId(Instant.EPOCH, commands.size() - 1);
+        BackupId id = new BackupId(Instant.EPOCH, commands.size() - 1, true);
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,

@@ -4,6 +4,8 @@ import com.google.common.util.concurrent.Uninterruptibles;
 import io.grpc.MethodDescriptor;
 import io.walnut.client.Admin;
 import io.walnut.client.WalnutException;
+import io.walnut.node.objects.ThrottleWait;
+import io.walnut.node.objects.ThrottledException;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.protocol.admin.v1.HoldSnapshotRequest;
 import io.walnut.protocol.admin.v1.HoldSnapshotResponse;
@@ -22,8 +24,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
-import java.util.zip.CRC32C;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,10 +42,11 @@ public final class RemoteSnapshot implements AutoCloseable {
     private final String address;
     private final long hold = UUID.randomUUID().getLeastSignificantBits();
     private final HoldSnapshotResponse held;
+    private final Set<String> silent = ConcurrentHashMap.newKeySet();
     private volatile boolean damaged;
 
     /** Has the node at this client address take a snapshot and hold it. */
-    public RemoteSnapshot(Admin admin, String address, boolean allowStale) throws InterruptedException {
+    public RemoteSnapshot(Admin admin, String address, boolean allowStale) throws IOException, InterruptedException {
         this.admin = admin;
         this.address = address;
         this.held = call(
@@ -125,52 +130,73 @@ public final class RemoteSnapshot implements AutoCloseable {
         }
     }
 
+    /** Like {@link #downloadIfIntact}, but fails if the pack is missing or damaged. */
+    public byte[] download(Pack pack) throws IOException {
+        return downloadIfIntact(pack, List.of())
+                .orElseThrow(() -> new WalCorruptException(
+                        "the archive is damaged: " + pack.name() + " is missing, or does not match its checksum"));
+    }
+
     /**
-     * Reads a pack through the node, and verifies it.
+     * Reads a pack through the node, and verifies it. Empty if it is missing or damaged.
      *
-     * @throws PackUnavailableException if the pack is damaged, or the cluster has released it since the snapshot
+     * @param others the client addresses of nodes to ask in that case, because this node's view of the store may be wrong
      */
-    public byte[] download(Pack pack) throws IOException, InterruptedException {
+    public Optional<byte[]> downloadIfIntact(Pack pack, List<String> others) throws IOException {
+        Optional<byte[]> content = readPack(pack, address);
+        for (String other : others) {
+            if (content.isEmpty() && !other.equals(address) && !silent.contains(other)) {
+                try {
+                    content = readPack(pack, other);
+                } catch (WalnutException | PackReleasedException e) { // the latter also if that node lags
+                    silent.add(other);
+                }
+            }
+        }
+        return content;
+    }
+
+    private Optional<byte[]> readPack(Pack pack, String node) throws IOException {
         byte[] bytes = new byte[pack.bytes()];
-        int position = 0;
-        while (position < bytes.length) {
-            ReadPackResponse part = call(
-                    SnapshotServiceGrpc.getReadPackMethod(),
-                    ReadPackRequest.newBuilder()
-                            .setTerm(pack.id().term())
-                            .setNumber(pack.id().number())
-                            .setPosition(position)
-                            .build());
+        for (int position = 0; position < bytes.length; ) {
+            ReadPackResponse part = readPart(pack, position, node);
             if (part.getReleased()) {
-                throw new PackUnavailableException(
-                        "the cluster has deleted " + pack.name()
-                                + " since the snapshot; run the command again, or raise tier.delete-delay",
-                        false);
+                throw new PackReleasedException(pack);
             }
             if (part.getData().isEmpty() || part.getData().size() > bytes.length - position) {
-                break;
+                return Optional.empty();
             }
             part.getData().copyTo(bytes, position);
             position += part.getData().size();
         }
-        CRC32C crc = new CRC32C();
-        crc.update(bytes);
-        if (position < bytes.length || (int) crc.getValue() != pack.crc32c()) {
-            throw new PackUnavailableException(
-                    "the archive is damaged: " + pack.name() + " does not match its checksum", true);
-        }
-        return bytes;
+        return Optional.of(bytes).filter(pack::hasContent);
     }
 
-    /** No node can provide a pack, because they all share one store. */
-    public static final class PackUnavailableException extends IOException {
+    /** Returns no data if the node finds the pack missing or damaged. */
+    private ReadPackResponse readPart(Pack pack, int position, String node) throws IOException {
+        ReadPackRequest request = ReadPackRequest.newBuilder()
+                .setTerm(pack.id().term())
+                .setNumber(pack.id().number())
+                .setPosition(position)
+                .build();
+        return ThrottleWait.TEN_MINUTES.run(() -> retry(() -> {
+            try {
+                return admin.callAt(node, SnapshotServiceGrpc.getReadPackMethod(), request);
+            } catch (WalnutException.ChecksumMismatch e) {
+                return ReadPackResponse.getDefaultInstance();
+            } catch (WalnutException.Overloaded e) {
+                throw new ThrottledException(String.valueOf(e.getMessage()));
+            }
+        }));
+    }
+
+    /** The cluster has released a pack since the snapshot. */
+    public static final class PackReleasedException extends IOException {
         private static final long serialVersionUID = 1;
 
-        public final boolean damaged;
-
-        PackUnavailableException(String message, boolean damaged) {
-            super(message);
-            this.damaged = damaged;
+        PackReleasedException(Pack pack) {
+            super("the cluster has deleted " + pack.name()
+                    + " since the snapshot; run the command again, or raise tier.delete-delay");
         }
     }
 
@@ -179,10 +205,14 @@ public final class RemoteSnapshot implements AutoCloseable {
         damaged = true;
     }
 
-    private <Q, R> R call(MethodDescriptor<Q, R> method, Q request) throws InterruptedException {
+    private <Q, R> R call(MethodDescriptor<Q, R> method, Q request) throws IOException, InterruptedException {
+        return retry(() -> admin.callAt(address, method, request));
+    }
+
+    private static <R> R retry(ThrottleWait.Attempt<R> request) throws IOException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try {
-                return admin.callAt(address, method, request);
+                return request.run();
             } catch (WalnutException e) {
                 if (attempt == ATTEMPTS || !e.retryable()) {
                     throw e;

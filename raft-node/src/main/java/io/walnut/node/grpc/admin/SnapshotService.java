@@ -8,6 +8,7 @@ import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.objects.CorruptObjectException;
 import io.walnut.node.objects.MissingObjectException;
 import io.walnut.node.objects.ObjectStore;
+import io.walnut.node.objects.ThrottledException;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.snapshot.HeldSnapshots;
 import io.walnut.node.raft.snapshot.SnapshotFile;
@@ -143,6 +144,8 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
                 return released;
             }
             throw ServiceException.of(Code.CHECKSUM_MISMATCH, "the archive is damaged: " + e.getMessage());
+        } catch (ThrottledException e) {
+            throw ServiceException.of(Code.OVERLOADED, String.valueOf(e.getMessage()));
         } catch (IOException e) {
             throw ServiceException.unavailable(
                     "node " + config.nodeId() + " cannot read archived records: " + e.getMessage());

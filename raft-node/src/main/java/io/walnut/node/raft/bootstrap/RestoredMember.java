@@ -90,6 +90,11 @@ public final class RestoredMember implements AutoCloseable {
         }
     }
 
+    /** Appends and applies another command in place of the next entry. */
+    public void addInstead(WalRecord entry, Command command) throws IOException {
+        append(command, EntryTag.term(entry.tag()));
+    }
+
     /** Returns the packs in which the logs have records. */
     public List<Pack> neededPacks() {
         return state.index().archive().neededPacks();
@@ -146,9 +151,13 @@ public final class RestoredMember implements AutoCloseable {
     }
 
     private void append(Command command) throws IOException {
+        append(command, EntryTag.term(wal.tag(index())));
+    }
+
+    private void append(Command command, long term) throws IOException {
         // An entry of its own, because a later restore may replay the log across this point.
         LogEntryProto entry = LogEntryProto.newBuilder()
-                .setTerm(EntryTag.term(wal.tag(index())))
+                .setTerm(term)
                 .setIndex(wal.endLsn())
                 .setStateMachineLogEntry(
                         StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFrom(command.encode())))

@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.archive;
 
 import java.util.regex.Pattern;
+import java.util.zip.CRC32C;
 
 /**
  * An immutable object with archived records. Its content does not depend on its name, so it can be copied.
@@ -34,6 +35,13 @@ public record Pack(PackId id, String history, int bytes, int crc32c) {
     /** Returns the name of the object in the store. */
     public String name() {
         return prefix(history) + id.fileName();
+    }
+
+    /** Returns whether these bytes have the length and the checksum of this pack. */
+    public boolean hasContent(byte[] content) {
+        CRC32C crc = new CRC32C();
+        crc.update(content);
+        return content.length == bytes && (int) crc.getValue() == crc32c;
     }
 
     /** Returns the copy of this pack that another cluster owns. */
