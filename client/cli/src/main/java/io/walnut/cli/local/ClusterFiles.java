@@ -114,7 +114,14 @@ record ClusterFiles(Path directory, String clusterId, List<NodeLayout> nodes) {
      * @return the other files in the directory of the cluster
      */
     List<Path> delete() throws IOException {
-        for (NodeLayout node : nodes) {
+        // Other directories may have a configuration too, such as a saved copy of a node, or /etc/walnut.
+        List<NodeLayout> own = nodes.stream()
+                .filter(node -> node.directory().endsWith(node.id()))
+                .toList();
+        if (own.isEmpty()) {
+            throw new IOException(directory + " has no directory that 'walnut up' has created for a node; check --dir");
+        }
+        for (NodeLayout node : own) {
             deleteTree(node.directory());
         }
         deleteTree(ClusterCertificates.ownOf(directory).directory());

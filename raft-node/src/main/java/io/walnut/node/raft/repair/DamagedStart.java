@@ -7,6 +7,7 @@ import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.node.raft.storage.SnapshotFit;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LostEntryDetector;
+import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;
@@ -16,6 +17,7 @@ import io.walnut.wal.recovery.RecoveryReport;
 import io.walnut.wal.recovery.SegmentFinding;
 import io.walnut.wal.recovery.Verdict;
 import io.walnut.wal.tool.ManifestRebuild;
+import io.walnut.wal.tool.SegmentFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +28,8 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.util.ProtoUtils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -114,6 +118,7 @@ public final class DamagedStart {
     /** Makes the WAL continue the latest snapshot. Closes it if that fails. */
     private Wal fitToSnapshot(Wal wal) throws IOException {
         try {
+            keepSegmentsForHoles(wal);
             TermIndex snapshot = snapshots.latest().orElse(null);
             long needed = snapshot == null ? 0 : rebuilt ? snapshots.trimFloor() : snapshot.getIndex() + 1;
             if (wal.startLsn() > needed) {
@@ -132,6 +137,29 @@ public final class DamagedStart {
         } catch (IOException | RuntimeException e) {
             try (wal) {
                 throw e;
+            }
+        }
+    }
+
+    /** A snapshot may have the last link to a file that the WAL has lost, and the next snapshot would delete it. */
+    private void keepSegmentsForHoles(Wal wal) throws IOException {
+        List<LsnRange> holes = wal.sealedFiles().parts().stream()
+                .filter(SealedFiles.Part::isHole)
+                .map(SealedFiles.Part::lsns)
+                .toList();
+        SnapshotInfo snapshot = snapshots.getLatestSnapshot();
+        if (holes.isEmpty() || snapshot == null) {
+            return;
+        }
+        for (FileInfo file : snapshot.getFiles()) {
+            LsnRange range;
+            try {
+                range = SegmentFile.range(file.getPath());
+            } catch (IOException e) {
+                continue; // not a segment, or of no use to a repair
+            }
+            if (holes.stream().anyMatch(hole -> hole.from() < range.to() && range.from() < hole.to())) {
+                new DroppedSegments(group).keep(file.getPath(), range);
             }
         }
     }

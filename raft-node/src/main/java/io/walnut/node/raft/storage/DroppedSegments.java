@@ -63,6 +63,16 @@ public final class DroppedSegments {
         DurableFiles.syncDirectory(group);
     }
 
+    /** Keeps a segment of a snapshot for entries that the log has lost. Durable on return, and may be repeated. */
+    public void keep(Path segment, LsnRange entries) throws IOException {
+        Path link = Files.createDirectories(directory).resolve(entries.from() + "-" + entries.to() + "-0.seg");
+        if (!Files.exists(link)) {
+            DurableFiles.syncTree(DurableFiles.link(segment, link));
+        }
+        DurableFiles.syncDirectory(directory);
+        DurableFiles.syncDirectory(group);
+    }
+
     /** Deletes the files that a crash during {@link #keep} has left behind. The log had not been changed at that point. */
     public void deleteLeftovers() throws IOException {
         DurableFiles.deleteTree(staging);

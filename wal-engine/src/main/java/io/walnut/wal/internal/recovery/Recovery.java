@@ -104,6 +104,7 @@ public final class Recovery {
             check(foundLsn, clean, manifest);
             long endLsn = policy.endLsn().orElse(foundLsn);
             drop(endLsn);
+            keepUnlisted(manifest, names);
             writer.run(parts, emptyTailFiles, endLsn);
             writer.segments().forEach(segment -> segment.openOnDemand(openSegments));
             List<Hole> holes = holes(writer.segments(), manifest.startLsn(), endLsn);
@@ -127,6 +128,30 @@ public final class Recovery {
             segments.forEach(Segment::release);
             throw e;
         }
+    }
+
+    /**
+     * If a segment is missing, the manifest may be outdated, and a file that it does not list may be the one that has replaced the
+     * segment. Such files may also hold truncated records, so they get a name that no repair reads.
+     */
+    private void keepUnlisted(Manifest manifest, List<String> names) throws IOException {
+        if (findings.stream().noneMatch(finding -> finding.verdict() == Verdict.MISSING)) {
+            return;
+        }
+        Set<Long> explained = findings.stream()
+                .filter(finding -> finding.verdict() != Verdict.COPY)
+                .map(SegmentFinding::segmentId)
+                .collect(Collectors.toSet());
+        for (String name : names) {
+            long id = Segment.id(name);
+            if (id >= manifest.tailId() && !explained.contains(id) && !names.contains(name + FileNames.REPORT)) {
+                String kept = name + ".unlisted" + FileNames.QUARANTINED;
+                storage.rename(name, kept);
+                emptyTailFiles.remove(name);
+                notes.add(name + " is not listed, but may have missing records, and is kept as " + kept);
+            }
+        }
+        storage.syncDirectory();
     }
 
     private RecoveryReport report(boolean clean, Manifest manifest, long endLsn, List<Hole> holes) {
