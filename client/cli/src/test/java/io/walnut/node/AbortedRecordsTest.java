@@ -5,15 +5,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.cli.log.LogCommand;
 import io.walnut.cli.tail.TailCommand;
+import io.walnut.client.LogReader;
+import io.walnut.node.raft.LoopbackCluster;
 import io.walnut.node.service.Batches;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.StateVersion;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -125,6 +129,25 @@ class AbortedRecordsTest {
         return cluster.storage().clean().values().stream()
                 .mapToLong(report -> report.getFreedBytes())
                 .sum();
+    }
+
+    @Test
+    void tailFromTheEndShowsAllOfAnOpenTransaction() throws Exception {
+        appendInTransaction("old");
+        end(true);
+        appendInTransaction("debit");
+        var tail = new FutureTask<>(
+                () -> cluster.run(TailCommand::new, "-f", "-n", "0", "log").output());
+        Thread printer = Thread.ofPlatform().daemon().start(tail);
+        LoopbackCluster.await(
+                "the tail has its start",
+                () -> Arrays.stream(printer.getStackTrace())
+                        .anyMatch(frame -> frame.getClassName().equals(LogReader.class.getName())));
+        appendInTransaction("credit");
+        end(true);
+        cluster.walnut.seal("log");
+
+        assertThat(tail.get().lines()).containsExactly("debit", "credit");
     }
 
     @Test

@@ -220,6 +220,7 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
                 .put("id", log.id())
                 .put("start_offset", log.startOffset())
                 .put("end_offset", log.endOffset())
+                .put("stable_offset", service.reads().stableOffset(log))
                 .put("record_count", service.logs().recordCount(log))
                 .put("sealed", log.sealed());
     }

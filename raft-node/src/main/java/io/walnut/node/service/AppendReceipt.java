@@ -17,8 +17,17 @@ public record AppendReceipt(long firstOffset, long nextOffset, long timestampMs,
                 new AppendReceipt(first, next, timestampMs, duplicate, replica.appliedIndex());
             case Result.NotAppended(Result.Rejection rejection) ->
                 throw rejection.reason() == Result.Reason.OFFSET_MISMATCH
-                        ? ServiceException.offsetMismatch(rejection, replica.writerEpoch(logId))
+                        ? ServiceException.offsetMismatch(
+                                withReadableEnd(rejection, logId, replica), replica.writerEpoch(logId))
                         : ServiceException.rejected(rejection);
         };
+    }
+
+    /** Clients read up to the end in a mismatch and then expect it, so it must not lie behind an open transaction. */
+    private static Result.Rejection withReadableEnd(Result.Rejection mismatch, long logId, LogReplica replica) {
+        long end = Math.min(
+                mismatch.endOffset(),
+                replica.find(logId).map(replica::stableOffset).orElse(Long.MAX_VALUE));
+        return new Result.Rejection(mismatch.reason(), mismatch.message(), mismatch.startOffset(), end, end);
     }
 }

@@ -29,6 +29,7 @@ public final class CursorOperations {
     public LogInfo commit(CallContext call, long logId, CursorUpdate update) throws ServiceException {
         return calls.run(call, ServiceOperation.MOVE_CURSOR, update.log(), () -> {
             LogInfo log = lookup.atLeader(call, update.log(), logId);
+            lookup.requireReadable(call, log, update.offset());
             return move(call, log, update.toMove(log));
         });
     }

@@ -5,6 +5,7 @@ import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.service.ServiceException.Code;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.Result;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.Objects;
@@ -137,6 +138,27 @@ final class LogLookup {
             throw ServiceException.deleted(name);
         }
         return record;
+    }
+
+    /** Throws if an open transaction hides records below an offset, so that the caller cannot have read them. */
+    void requireReadable(CallContext call, LogInfo log, long offset) throws ServiceException {
+        if (offset <= log.endOffset() && offset > replica.stableOffset(log)) {
+            confirm(call); // another node may have applied the end of the transaction first
+            long stable = replica.stableOffset(log);
+            if (offset > stable) {
+                throw ServiceException.rejected(new Result.Rejection(
+                        Result.Reason.OFFSET_BEYOND_END,
+                        hidden(log, stable) + "; use an offset up to that one, or wait until the transaction has ended",
+                        log.startOffset(),
+                        stable,
+                        0));
+            }
+        }
+    }
+
+    static String hidden(LogInfo log, long stableOffset) {
+        return "an open Kafka transaction hides the records of log '" + log.name() + "' from offset " + stableOffset
+                + " on";
     }
 
     /** Throws unless a read can begin at the offset. */

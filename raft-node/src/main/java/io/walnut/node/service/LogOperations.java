@@ -178,25 +178,41 @@ public final class LogOperations {
     }
 
     public LogInfo seal(CallContext call, String name, long logId) throws ServiceException {
-        return calls.run(call, ServiceOperation.SEAL, name, () -> change(call, name, new Command.Seal(name, logId)));
+        return requireComplete(
+                calls.run(call, ServiceOperation.SEAL, name, () -> change(call, name, new Command.Seal(name, logId))));
     }
 
     public LogInfo trim(CallContext call, String name, long logId, long beforeOffset) throws ServiceException {
         return calls.run(call, ServiceOperation.TRIM, name, () -> {
             ArgumentChecks.checkOffset(beforeOffset);
+            lookup.requireReadable(call, lookup.atLeader(call, name, Command.ANY_LOG), beforeOffset);
             return change(call, name, new Command.Trim(name, logId, beforeOffset));
         });
     }
 
     /** Raises the writer epoch of a log, so that appends with a lower one fail. */
     public LogInfo fence(CallContext call, String name, long logId, long writerEpoch) throws ServiceException {
-        return calls.run(call, ServiceOperation.FENCE, name, () -> {
+        LogInfo log = calls.run(call, ServiceOperation.FENCE, name, () -> {
             if (writerEpoch < 1) {
                 throw ServiceException.invalid("the writer epoch is " + Long.toUnsignedString(writerEpoch)
                         + "; expected 1 to " + Long.MAX_VALUE);
             }
             return change(call, name, new Command.Fence(name, logId, writerEpoch));
         });
+        return name.startsWith(ServiceOperation.INTERNAL_PREFIX) ? log : requireComplete(log);
+    }
+
+    /** After a seal or a fence, callers expect to read all that the earlier writers have left. Clients repeat the call until they can. */
+    private LogInfo requireComplete(LogInfo log) throws ServiceException {
+        long stable = replica.stableOffset(log);
+        if (stable < log.endOffset()) {
+            throw new ServiceException.Plain(
+                    Code.OVERLOADED,
+                    "the change has been applied, but " + LogLookup.hidden(log, stable)
+                            + "; repeat the call until the transaction has ended",
+                    true);
+        }
+        return log;
     }
 
     public void delete(CallContext call, String name, long logId) throws ServiceException {

@@ -267,12 +267,13 @@ components:
         lag: {$ref: "#/components/schemas/Count"}
     Log:
       type: object
-      required: [name, id, start_offset, end_offset, record_count, sealed]
+      required: [name, id, start_offset, end_offset, stable_offset, record_count, sealed]
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Count"}
         start_offset: {$ref: "#/components/schemas/Count"}
         end_offset: {$ref: "#/components/schemas/Count"}
+        stable_offset: {type: integer, format: int64, description: Where readers stop. Below `end_offset` while a Kafka transaction is open.}
         record_count: {$ref: "#/components/schemas/Count"}
         sealed: {type: boolean}
         bytes: {$ref: "#/components/schemas/Count"}

@@ -56,6 +56,10 @@ public final class NodeOption {
         return node.map(only -> walnut.describe(log, only)).orElseGet(() -> walnut.describe(log));
     }
 
+    public boolean isSet() {
+        return node.isPresent();
+    }
+
     /** Applies the node and the freshness. */
     public ReadOptions applyTo(ReadOptions range) {
         ReadOptions options = fresh(range);

@@ -105,7 +105,7 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
             return Optional.of(filter.applyTo(node.applyTo(ReadOptions.from(from.get())), terminal));
         }
         LogInfo described = node.describe(walnut, log);
-        long start = findStart(walnut, described);
+        long start = follow && lines == 0 ? readableEnd(walnut, described) : findStart(walnut, described, lines);
         long count = Math.min(lines, described.endOffset() - start);
         if (!follow && count == 0) {
             return Optional.empty();
@@ -115,14 +115,30 @@ public final class TailCommand implements Callable<Integer>, PrintingCommand {
         return Optional.of(filter.applyTo(node.applyTo(follow ? options : options.max(count)), terminal));
     }
 
+    /** Returns the offset at which readers stop. The end of the log may be in the middle of an open transaction. */
+    private long readableEnd(Walnut walnut, LogInfo described) {
+        if (!node.isSet()) {
+            return walnut.details(log).stableOffset();
+        }
+        // Details need a majority, but a single node tells its readers where they stop.
+        ReadOptions last = ReadOptions.from(findStart(walnut, described, 1))
+                .max(1)
+                .skipTrimmed()
+                .skipLost();
+        try (LogReader reader = walnut.read(log, node.applyTo(last))) {
+            reader.next();
+            return reader.endOffset();
+        }
+    }
+
     /**
      * Searches backwards for the offset of the last readable records. Offsets may be compacted, aborted or held back by a transaction, so
      * the step doubles while it finds too few records, and shrinks when it finds too many.
      */
-    private long findStart(Walnut walnut, LogInfo described) {
+    private long findStart(Walnut walnut, LogInfo described, long count) {
         long start = described.endOffset();
-        long missing = lines;
-        long step = lines;
+        long missing = count;
+        long step = count;
         while (missing > 0) {
             if (start - missing <= described.startOffset()) {
                 return described.startOffset();

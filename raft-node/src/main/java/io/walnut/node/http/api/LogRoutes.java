@@ -139,6 +139,7 @@ record LogRoutes(LogOperations logs, ReadOperations reads, LagOperations lag) {
                 .put("id", log.id())
                 .put("start_offset", log.startOffset())
                 .put("end_offset", log.endOffset())
+                .put("stable_offset", reads.stableOffset(log))
                 .put("record_count", logs.recordCount(log))
                 .put("sealed", log.sealed())
                 .put("created_ms", log.createdMs())
