@@ -211,7 +211,9 @@ public final class AppendOperations {
         }
         List<Command.CursorMove> moves = new ArrayList<>();
         for (CursorUpdate update : updates) {
-            moves.add(update.toMove(lookup.atLeader(call, update.log(), Command.ANY_LOG)));
+            LogInfo log = lookup.atLeader(call, update.log(), Command.ANY_LOG);
+            lookup.requireReadable(call, log, update.offset());
+            moves.add(update.toMove(log));
         }
         List<Quotas.Use> uses = admit(call, batches);
         return repeatWhileStale(() -> applyAll(call, batches, uses, moves, bytes));
@@ -346,6 +348,9 @@ public final class AppendOperations {
             throw ServiceException.invalid("writer epoch " + Long.toUnsignedString(batch.writerEpoch())
                     + " exceeds the largest one, " + Long.MAX_VALUE);
         }
+        if (replica.stateVersion() < StateVersion.HIDDEN_RECORDS) {
+            refuseBehindTransaction(batch, log);
+        }
 
         // The state machine checks whether the log is sealed, because a retry of a batch that was appended before the
         // seal must still succeed.
@@ -362,6 +367,25 @@ public final class AppendOperations {
                 producer != null && producer.transactional(),
                 replica.stateVersion() >= StateVersion.RECORD_TIMES ? checked.times : RecordTimes.UNKNOWN,
                 checked.plain == null ? KeyChecks.NONE : keys.checks(call, batch, checked.plain, log, policy));
+    }
+
+    /** Stands in for the checks of a newer state. Unlike those, it misses a transaction that has just begun or ended. */
+    private void refuseBehindTransaction(NewBatch batch, LogInfo log) throws ServiceException {
+        long stable = replica.stableOffset(log);
+        if (stable < log.endOffset() && batch.expectedOffset().orElse(0) > stable) {
+            throw ServiceException.offsetMismatch(
+                    new Result.Rejection(
+                            Result.Reason.OFFSET_MISMATCH,
+                            LogLookup.hidden(log, stable),
+                            log.startOffset(),
+                            stable,
+                            stable),
+                    replica.writerEpoch(log.id()));
+        }
+        if (stable < log.endOffset() && batch.writerEpoch() > replica.writerEpoch(log.id())) {
+            throw ServiceException.of(
+                    ServiceException.Code.OVERLOADED, LogLookup.hidden(log, stable) + "; try again when it has ended");
+        }
     }
 
     /** @param plain the records in Walnut's encoding; null if they were not translated */
@@ -410,6 +434,9 @@ public final class AppendOperations {
             return batch.expectedOffset().getAsLong(); // such a batch cannot be appended twice anyway
         }
         NewBatch.Stamp producer = batch.producer();
+        if (producer != null && producer.anySequence() && replica.stateVersion() >= StateVersion.ANY_SEQUENCE) {
+            return Command.ANY_SEQUENCE;
+        }
         return producer != null
                         && producer.beganAt().isPresent()
                         && producer.sequence() == 0

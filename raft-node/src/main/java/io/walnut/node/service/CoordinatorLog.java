@@ -13,6 +13,7 @@ import io.walnut.wal.record.BatchWriter;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
@@ -30,8 +31,10 @@ public final class CoordinatorLog {
     private final NodeConfig config;
     private final LogInfo inherited;
     private final long writerEpoch;
-    private final long producerId = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    private long producerId;
+    private int producerEpoch = Integer.MAX_VALUE;
     private long nextSequence;
+    private CompletableFuture<?> lastAppend = CompletableFuture.completedFuture(null);
 
     CoordinatorLog(LogReplica replica, LogLeader leader, NodeConfig config, LogInfo inherited, long writerEpoch) {
         this.replica = replica;
@@ -87,9 +90,23 @@ public final class CoordinatorLog {
      * @throws ServiceException if the batch is refused at once. That does not affect later batches
      */
     public CompletableFuture<AppendReceipt> append(BatchWriter batch) throws ServiceException {
-        CompletableFuture<AppendReceipt> receipt = submit(item(batch, producerId, 0, nextSequence));
+        if (lastAppend.state() == Future.State.SUCCESS) {
+            beginEpoch();
+        }
+        CompletableFuture<AppendReceipt> receipt = submit(item(batch, producerId, producerEpoch, nextSequence));
         nextSequence += batch.count();
+        lastAppend = receipt;
         return receipt;
+    }
+
+    /** Only batches in flight need a common sequence. The log accepts a new one even if it has forgotten the producer. */
+    private void beginEpoch() {
+        if (producerEpoch == Integer.MAX_VALUE) {
+            producerId = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+            producerEpoch = 0;
+        }
+        producerEpoch++;
+        nextSequence = 0;
     }
 
     /** Like {@link #append}, but as part of a producer's open transaction. The producer's previous batch must have completed. */

@@ -97,8 +97,19 @@ public record NewBatch(
      *
      * @param beganAt the end of the log before the producer's first append, if the client knows it
      * @param transactional whether the batch belongs to the open transaction of its producer
+     * @param anySequence see {@link Command#ANY_SEQUENCE}
      */
-    public record Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt, boolean transactional) {
+    public record Stamp(
+            long producerId,
+            int epoch,
+            long sequence,
+            OptionalLong beganAt,
+            boolean transactional,
+            boolean anySequence) {
+        public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt, boolean transactional) {
+            this(producerId, epoch, sequence, beganAt, transactional, false);
+        }
+
         public Stamp(long producerId, int epoch, long sequence, OptionalLong beganAt) {
             this(producerId, epoch, sequence, beganAt, false);
         }

@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.ProducerPosition;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.util.Optional;
 
 /** Opens, removes and resolves the producers by which a log recognises retries. Thread-safe. */
@@ -61,6 +62,11 @@ public final class ProducerOperations {
                     lookup.atLeader(call, log, Command.ANY_LOG).id(), stamp.producerId(), stamp.epoch(), beganAt);
             return ((Result.Opened) wait.forChange(call, leader.apply(resolve))).appended();
         });
+    }
+
+    /** Returns whether the state supports {@link Command#ANY_SEQUENCE}. */
+    public boolean acceptsAnySequence() {
+        return replica.stateVersion() >= StateVersion.ANY_SEQUENCE;
     }
 
     /**

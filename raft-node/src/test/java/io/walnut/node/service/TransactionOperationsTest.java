@@ -18,9 +18,11 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.record.BatchWriter;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -73,6 +75,9 @@ class TransactionOperationsTest {
         this.directory = directory;
         options = ServedMember.options(directory, 1).getFirst();
         member = new ServedMember(options).awaitLeading();
+        var _ = member.leader
+                .submit(new Command.Upgrade(StateVersion.TRANSACTIONS))
+                .join();
         member.service.logs().create(CALL, "log", Map.of(), false);
         producer = member.service.transactions().init(CALL, "t", 60_000, null);
         member.service.transactions().join(CALL, "t", producer, List.of("log"));
@@ -121,8 +126,12 @@ class TransactionOperationsTest {
     }
 
     @Test
-    void theTailOfASealedLogWaitsForTheCommit() throws Exception {
-        member.service.logs().seal(CALL, "log", Command.ANY_LOG);
+    void aSealAndTheTailOfItsLogWaitForTheCommit() throws Exception {
+        assertThatThrownBy(() -> member.service.logs().seal(CALL, "log", Command.ANY_LOG))
+                .isInstanceOfSatisfying(
+                        ServiceException.class,
+                        e -> assertThat(e.isRetryable() && e.mayHaveBeenApplied())
+                                .isTrue());
         var sink = new OffsetSink();
         var tail = new FutureTask<>(() -> {
             member.service.reads().tail(CALL, from(0, true), 0, sink);
@@ -133,6 +142,49 @@ class TransactionOperationsTest {
 
         end(true);
         assertThat(tail.get(60, TimeUnit.SECONDS)).containsExactly(0L, 1L, 2L);
+        assertThat(member.service.logs().seal(CALL, "log", Command.ANY_LOG).sealed())
+                .isTrue();
+    }
+
+    @Test
+    void neitherACursorNorATrimPassesHiddenRecords() throws Exception {
+        var toEnd = new CursorUpdate("log", "c", 3, OptionalLong.empty(), Command.NO_EPOCH);
+        List<CallRunner.Work<?>> calls = List.of(
+                () -> member.service.cursors().commit(CALL, Command.ANY_LOG, toEnd),
+                () -> member.service.appends().appendAll(CALL, List.of(), List.of(toEnd)),
+                () -> member.service.logs().trim(CALL, "log", Command.ANY_LOG, 3));
+        for (var call : calls) {
+            assertThatThrownBy(call::run)
+                    .hasFieldOrPropertyWithValue("code", Code.OFFSET_BEYOND_END)
+                    .hasFieldOrPropertyWithValue("endOffset", 1L);
+        }
+        end(true);
+        for (var call : calls) {
+            assertThat(call.run()).isNotNull();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {3, 4})
+    void aConditionFailsBehindATransactionAndNamesTheReadableEnd(int version) {
+        var _ = member.leader.submit(new Command.Upgrade(version)).join();
+        assertThat(member.replica.stateVersion()).isEqualTo(version);
+        var records = Batches.of("x");
+        for (long expected : List.of(0L, 1L, 3L)) {
+            var batch = new NewBatch(
+                    "log",
+                    records.getRecords().asReadOnlyByteBuffer(),
+                    1,
+                    records.getCrc32C(),
+                    null,
+                    OptionalLong.of(expected),
+                    Command.NO_EPOCH,
+                    "");
+            assertThatThrownBy(member.service.appends().append(CALL, batch)::join)
+                    .cause()
+                    .hasFieldOrPropertyWithValue("code", Code.OFFSET_MISMATCH)
+                    .hasFieldOrPropertyWithValue("endOffset", 1L);
+        }
     }
 
     @Test
@@ -241,6 +293,21 @@ class TransactionOperationsTest {
         sink.beforePage = () -> member.append("log", null, 0);
         member.service.reads().read(CALL, from(0, true), 0, 0, sink);
         return sink.offsets.contains(later);
+    }
+
+    @Test
+    void aCoordinatorContinuesAfterItsLogHasForgottenIt() throws Exception {
+        CoordinatorLog log =
+                member.service.coordinators().takeOver("_kafka/groups").join();
+        var batch = new BatchWriter();
+        batch.put(new byte[1], new byte[1]);
+        assertThat(log.append(batch).join().firstOffset()).isZero();
+        var _ = member.leader
+                .submit(new Command.ForgetProducers(
+                        member.leader.nowMs() + 1000, 0, List.of(log.inherited().id())))
+                .join();
+
+        assertThat(log.append(batch).join().firstOffset()).isEqualTo(1);
     }
 
     @Test

@@ -31,7 +31,7 @@ public final class KafkaProtocol implements KafkaModule {
 
         Apis apis = new Apis();
         new AdminApis(node.service(), node.forwarded(), topics, brokers, node.config()).addTo(apis);
-        new ProduceApi(node.service(), topics, guard).addTo(apis);
+        new ProduceApi(node.service(), node.cluster(), topics, guard).addTo(apis);
         new FetchApi(node.service(), topics, brokers).addTo(apis);
         new ListOffsetsApi(node.service(), topics).addTo(apis);
         new ProducerIdApi(node.service().transactions()).addTo(apis);

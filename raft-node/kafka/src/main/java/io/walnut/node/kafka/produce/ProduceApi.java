@@ -13,6 +13,7 @@ import io.walnut.node.service.NewBatch;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceOperation;
+import io.walnut.node.service.cluster.ClusterOperations;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -61,12 +62,15 @@ public final class ProduceApi {
     private final Topics topics;
     private final DelayedRequestGuard guard;
     private final ProduceErrors errors;
+    private final UnknownProducers unknown;
 
-    public ProduceApi(NodeService service, Topics topics, DelayedRequestGuard guard) {
+    public ProduceApi(NodeService service, ClusterOperations cluster, Topics topics, DelayedRequestGuard guard) {
         this.guard = guard;
         this.service = service;
         this.topics = topics;
         this.errors = new ProduceErrors(service.catalog());
+        this.unknown = new UnknownProducers(
+                service.producers(), () -> cluster.members().size() == 1);
     }
 
     public void addTo(Apis apis) {
@@ -132,14 +136,15 @@ public final class ProduceApi {
             throws ServiceException {
         String log = topics.logName(topic, partition.index());
         request.call().authorize(ServiceOperation.APPEND, log);
-        var settings = topics.produceSettings(topic);
         ByteBuffer bytes = singleBatch(request.body().version(), partition.records());
+        DefaultRecordBatch header = KafkaBatchReader.header(bytes);
+        NewBatch.Stamp stamp = stamp(log, header); // first, so that no later batch overtakes a refused one
+        var settings = topics.produceSettings(topic);
         if (bytes.remaining() > settings.maxMessageBytes()) {
             throw new RecordTooLargeException("the batch has " + bytes.remaining()
                     + " bytes; the limit of this topic is " + settings.maxMessageBytes()
                     + " (max.message.bytes): send smaller batches, or raise the limit");
         }
-        DefaultRecordBatch header = KafkaBatchReader.header(bytes);
         if (!request.mayBlock() && (header.isTransactional() || KafkaBatchReader.hasCodec(bytes))) {
             throw new WouldBlockException();
         }
@@ -151,7 +156,7 @@ public final class ProduceApi {
                 bytes,
                 header.countOrNull(),
                 0,
-                stamp(log, header),
+                stamp,
                 OptionalLong.empty(),
                 Command.NO_EPOCH,
                 "",
@@ -163,10 +168,12 @@ public final class ProduceApi {
         long startOffset = service.catalog().find(log).map(LogInfo::startOffset).orElse(0L);
         return appendInTurn(request, batch, startNanos).handle((receipt, failure) -> {
             if (failure != null) {
-                errors.report(batch, ServiceException.from(failure), response);
+                ServiceException cause = ServiceException.from(failure);
+                errors.report(batch, cause, response);
+                unknown.failed(batch, cause, response);
                 return response;
             }
-            errors.appended(batch);
+            unknown.appended(batch);
             return response.setBaseOffset(receipt.firstOffset())
                     .setLogStartOffset(startOffset)
                     .setLogAppendTimeMs(settings.logAppendTime() ? receipt.timestampMs() : -1);
@@ -273,17 +280,18 @@ public final class ProduceApi {
         if (!batch.hasProducerId() || batch.producerEpoch() < 0 || batch.baseSequence() < 0) {
             throw new InvalidRecordException("the batch lacks the id, the epoch or the sequence of its producer");
         }
-        long expected = service.producers()
+        ProducerPosition position = service.producers()
                 .position(log, batch.producerId())
                 .filter(known -> known.epoch() == batch.producerEpoch())
-                .map(ProducerPosition::nextSequence)
-                .orElse(0L);
+                .orElse(null);
+        long sequence = widen(batch.baseSequence(), position == null ? 0 : position.nextSequence());
         return new NewBatch.Stamp(
                 batch.producerId(),
                 batch.producerEpoch(),
-                widen(batch.baseSequence(), expected),
+                sequence,
                 OptionalLong.empty(),
-                batch.isTransactional());
+                batch.isTransactional(),
+                unknown.mayBeFirst(log, batch.producerId(), batch.producerEpoch(), sequence, position));
     }
 
     /** Kafka's sequences wrap at 2^31. Returns the sequence nearest to the expected one that has these low bits. */

@@ -172,6 +172,21 @@ class GroupFailoverTest {
     }
 
     @Test
+    void batchOfAnUnknownProducerWaitsForOneThatWentToAnotherNode() throws Exception {
+        TopicPartition partition = createTopic(admin, "unknown", 1);
+        try (var connection = new RawConnection(cluster.port(cluster.leader(), "kafka"))) {
+            var producer = GroupRequests.RawProducer.init(connection, "unknown");
+            GroupRequests.expect(connection, producer.addPartitions(partition), Errors.NONE);
+            GroupRequests.expect(connection, producer.produce("unknown", 6, "6"), Errors.NOT_ENOUGH_REPLICAS);
+            GroupRequests.expect(connection, producer.produce("unknown", 5, "5"), Errors.NOT_ENOUGH_REPLICAS);
+            GroupRequests.expect(connection, producer.produce("unknown", 5, "5"), Errors.NONE);
+            GroupRequests.expect(connection, producer.produce("unknown", 6, "6"), Errors.NONE);
+            GroupRequests.expect(connection, producer.end(true, 3), Errors.NONE);
+        }
+        assertThat(readCommitted(cluster, partition, 2)).containsExactly("5", "6");
+    }
+
+    @Test
     void nextCoordinatorDeletesTheOffsetsOfATopicThatItNeverSaw() throws Exception {
         TopicPartition partition = createTopic(admin, "unseen", 1);
         commit(admin, "unseen", partition, 7);

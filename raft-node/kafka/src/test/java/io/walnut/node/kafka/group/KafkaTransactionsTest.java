@@ -12,6 +12,7 @@ import static io.walnut.node.kafka.group.GroupRequests.readCommitted;
 import static io.walnut.node.raft.LoopbackCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
@@ -25,7 +26,9 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListTransactionsOptions;
 import org.apache.kafka.clients.admin.TransactionListing;
 import org.apache.kafka.clients.admin.TransactionState;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.InvalidProducerEpochException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.errors.TransactionalIdNotFoundException;
 import org.apache.kafka.common.protocol.Errors;
@@ -112,6 +115,43 @@ class KafkaTransactionsTest {
             assertThatThrownBy(producer::commitTransaction).isInstanceOf(ProducerFencedException.class);
         }
         assertThat(fetch(cluster, "timeout", partition, true)).isEqualTo("1");
+    }
+
+    @Test
+    void producerContinuesAfterItsTopicWasCreatedAgain() {
+        TopicPartition partition = createTopic(admin, "again", 1);
+        try (var producer = producer(cluster, "again", 600_000)) {
+            begin(producer, partition, 1);
+            producer.commitTransaction();
+            get(admin.deleteTopics(List.of("again")).all());
+            createTopic(admin, "again", 1);
+            begin(producer, partition, 2);
+            producer.commitTransaction();
+        }
+        assertThat(readCommitted(cluster, partition, 1)).containsExactly("2");
+    }
+
+    @Test
+    @Tag("full")
+    void producerAbortsAndContinuesAfterATimeout() {
+        TopicPartition partition = createTopic(admin, "recover", 1);
+        commit(admin, "recover", partition, 0);
+        try (var producer = producer(cluster, "recover", 5_000)) {
+            begin(producer, partition, 1);
+            await(
+                    "the transaction has ended",
+                    () -> !fetch(cluster, "recover", partition, true).equals(UNSTABLE));
+            assertThatThrownBy(producer.send(new ProducerRecord<>("recover", "late"))::get)
+                    .hasCauseInstanceOf(InvalidProducerEpochException.class);
+            // The client completes the future before it notes that it needs a new epoch.
+            await(
+                    "the client is in its error state",
+                    () -> catchThrowable(producer::beginTransaction) instanceof InvalidProducerEpochException);
+            producer.abortTransaction();
+            begin(producer, partition, 2);
+            producer.commitTransaction();
+        }
+        assertThat(readCommitted(cluster, partition, 1)).containsExactly("2");
     }
 
     @Test

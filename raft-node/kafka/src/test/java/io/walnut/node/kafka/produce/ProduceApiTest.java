@@ -16,6 +16,7 @@ import io.walnut.client.LogSettings;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.raft.LoopbackCluster;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -56,7 +57,8 @@ class ProduceApiTest {
     static void start(@TempDir Path directory) throws Exception {
         cluster = new KafkaCluster(directory, 1, Map.of());
         LoopbackCluster.await(
-                "a new cluster is ready for topics", () -> cluster.metric(1, "walnut_state_version") == 3);
+                "a new cluster is ready for topics",
+                () -> cluster.metric(1, "walnut_state_version") == StateVersion.latest());
     }
 
     @AfterAll
@@ -131,12 +133,25 @@ class ProduceApiTest {
     }
 
     @Test
-    void anUnknownProducerMustRetryBeforeItRenumbers() throws Exception {
-        for (long startOffset : List.of(-1L, 0L)) {
-            var response = produce(node, topic, stamped(0, 5));
-            assertThat(response.errorCode()).isEqualTo(Errors.UNKNOWN_PRODUCER_ID.code());
-            assertThat(response.logStartOffset()).isEqualTo(startOffset);
+    void aProducerContinuesItsSequenceInALogThatWasCreatedAgain() throws Exception {
+        assertThat(errorOf(stamped(0, 0))).isEqualTo(Errors.NONE);
+        cluster.walnut().delete(topic);
+        cluster.walnut().createLog(topic);
+        for (int sequence : List.of(1, 2, 1)) {
+            assertThat(produce(node, topic, stamped(0, sequence)).baseOffset()).isEqualTo(sequence - 1);
         }
+    }
+
+    @Test
+    void noBatchOfAnUnknownProducerOvertakesOneThatFailed() throws Exception {
+        MemoryRecords damaged = stamped(0, 5);
+        damaged.buffer().put(damaged.sizeInBytes() - 2, (byte) 'x');
+        for (int attempt = 0; attempt < 2; attempt++) {
+            assertThat(errorOf(damaged)).isEqualTo(Errors.CORRUPT_MESSAGE);
+            assertThat(errorOf(stamped(0, 6))).isEqualTo(Errors.NOT_ENOUGH_REPLICAS);
+        }
+        assertThat(errorOf(stamped(0, 5))).isEqualTo(Errors.NONE);
+        assertThat(errorOf(stamped(0, 6))).isEqualTo(Errors.NONE);
     }
 
     @Test

@@ -1,0 +1,95 @@
+package io.walnut.node.kafka.produce;
+
+import com.google.common.cache.CacheBuilder;
+import io.walnut.node.service.NewBatch;
+import io.walnut.node.service.ProducerOperations;
+import io.walnut.node.service.ServiceException;
+import io.walnut.wal.logs.ProducerPosition;
+import java.time.Duration;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import org.apache.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
+import org.apache.kafka.common.protocol.Errors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets a producer continue its sequence in a log that has forgotten it, or was created again. Thread-safe.
+ *
+ * <p>Kafka accepts any batch of a producer that it does not know, so a batch can overtake an earlier one that has failed. Here, only the
+ * producer's oldest unacknowledged batch may be the first. In a cluster, an even older one may be on its way to another node. The batch
+ * is therefore refused once, which makes the client retry its batches in order.
+ */
+final class UnknownProducers {
+    private static final int REMEMBERED = 50_000;
+
+    private record ProducerInLog(String log, long producerId, int epoch) {}
+
+    private record OldestBatch(long sequence, boolean hasFailed) {}
+
+    /** Entries expire because a client may give up its oldest batch. */
+    private final Map<ProducerInLog, OldestBatch> oldest = CacheBuilder.newBuilder()
+            .maximumSize(REMEMBERED)
+            .expireAfterWrite(Duration.ofMinutes(1))
+            .<ProducerInLog, OldestBatch>build()
+            .asMap();
+
+    private final ProducerOperations producers;
+    private final BooleanSupplier isOnlyMember;
+
+    UnknownProducers(ProducerOperations producers, BooleanSupplier isOnlyMember) {
+        this.producers = producers;
+        this.isOnlyMember = isOnlyMember;
+    }
+
+    /** Notes that a batch has arrived, and returns the value for {@link NewBatch.Stamp#anySequence}. */
+    boolean mayBeFirst(String log, long producerId, int epoch, long sequence, @Nullable ProducerPosition known) {
+        if (known != null) {
+            // The log may forget the producer before it gets this batch, and the next batch would then be the first.
+            return sequence == known.nextSequence() && isOnlyMember.getAsBoolean();
+        }
+        OldestBatch first = note(new ProducerInLog(log, producerId, epoch), sequence, false);
+        return sequence == first.sequence && (first.hasFailed || isOnlyMember.getAsBoolean());
+    }
+
+    /** Returns the producer's oldest batch, with the failures before this call. */
+    private synchronized OldestBatch note(ProducerInLog producer, long sequence, boolean failed) {
+        OldestBatch first = oldest.get(producer);
+        if (first == null || sequence < first.sequence) {
+            first = new OldestBatch(sequence, false);
+        }
+        if (sequence == first.sequence) {
+            oldest.put(producer, new OldestBatch(sequence, failed || first.hasFailed));
+        }
+        return first;
+    }
+
+    /** Replaces the error in the response if the batch has failed because the log does not know its producer. */
+    void failed(NewBatch batch, ServiceException failure, PartitionProduceResponse response) {
+        NewBatch.Stamp stamp = batch.producer();
+        if (stamp == null || !(failure instanceof ServiceException.Rejected rejected) || !rejected.unknownProducer) {
+            return;
+        }
+        OldestBatch first =
+                note(new ProducerInLog(batch.log(), stamp.producerId(), stamp.epoch()), stamp.sequence(), true);
+        if (first.sequence == 0) {
+            return; // the producer is new, and this batch is out of order
+        }
+        if (producers.acceptsAnySequence() && !stamp.anySequence()) {
+            response.setErrorCode(Errors.NOT_ENOUGH_REPLICAS.code()) // every client retries this error
+                    .setErrorMessage("log '" + batch.log()
+                            + "' does not know this producer; send its batches again, oldest first");
+        } else {
+            // With a start offset, the Java client renumbers its batches. Without one, it retries them in order.
+            response.setErrorCode(Errors.UNKNOWN_PRODUCER_ID.code())
+                    .setLogStartOffset(
+                            first.hasFailed && first.sequence == stamp.sequence() ? rejected.startOffset : -1);
+        }
+    }
+
+    void appended(NewBatch batch) {
+        NewBatch.Stamp stamp = batch.producer();
+        if (stamp != null) {
+            oldest.remove(new ProducerInLog(batch.log(), stamp.producerId(), stamp.epoch()));
+        }
+    }
+}
