@@ -3,6 +3,7 @@ package io.walnut.node.retention;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.IdleProducers;
 import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.TransactionalIdShares;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -23,6 +24,16 @@ public final class ProducerExpiry {
     /** Returns whether idle producers take enough heap to justify the version of the state that can forget them. */
     public boolean needsUpgrade() {
         return needsUpgrade;
+    }
+
+    /** Makes room in a crowded table of transactional ids. */
+    void evictTransactionalIds(LogIndex index, LongSupplier clock, int idsPerCommand, Consumer<Command> apply) {
+        int capacity = TransactionalIdShares.capacity(heapLimitBytes.getAsLong());
+        if (index.heapUsage().transactions().count() > capacity) {
+            new TransactionalIdShares(index.transactions())
+                    .eviction(capacity, clock.getAsLong(), idsPerCommand)
+                    .forEach(apply);
+        }
     }
 
     /** @param apply returns when the command has been applied, or throws an exception */

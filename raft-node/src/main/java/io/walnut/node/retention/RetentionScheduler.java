@@ -91,7 +91,9 @@ public final class RetentionScheduler implements AutoCloseable {
         repeat(retention, this::expire);
         repeat(retention, () -> producers.round(pages.index(), this::tick, this::apply));
         repeat(compaction, this::compactWhatIsDue);
-        new PeriodicTask("abort the transactions that have timed out", () -> asLeader(this::expireTransactions))
+        new PeriodicTask(
+                        "abort the transactions that have timed out",
+                        () -> asLeader(() -> expireTransactions(producers)))
                 .schedule(retention, TRANSACTIONS_EVERY, TRANSACTIONS_EVERY);
     }
 
@@ -122,11 +124,12 @@ public final class RetentionScheduler implements AutoCloseable {
         pages.index().expiry(tick(), logsPerCommand).forEach(this::apply);
     }
 
-    private void expireTransactions() {
+    private void expireTransactions(ProducerExpiry producers) {
         if (pages.index().heapUsage().transactions().count() > 0) {
             pages.index()
                     .transactionExpiry(tick(), TRANSACTIONAL_ID_IDLE_TIME.toMillis(), logsPerCommand)
                     .forEach(this::apply);
+            producers.evictTransactionalIds(pages.index(), this::tick, logsPerCommand, this::apply);
         }
     }
 

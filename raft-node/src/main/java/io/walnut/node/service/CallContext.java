@@ -108,6 +108,13 @@ public final class CallContext {
         return known;
     }
 
+    /** Unlike {@link #quotaName}, this stays the same for an application that gives each of its clients another id. */
+    String principalOrAddress() {
+        return caller.who().equals(Principal.ANYONE)
+                ? source.address()
+                : caller.who().toString();
+    }
+
     /** Returns whether {@link #authorize} would find the permission. Records no refusal. */
     public boolean may(ServiceOperation operation, String log) {
         return operation == ServiceOperation.LIST

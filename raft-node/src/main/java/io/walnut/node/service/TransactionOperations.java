@@ -5,6 +5,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.TransactionInfo;
+import io.walnut.wal.logs.TransactionalIdShares;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -94,7 +95,11 @@ public final class TransactionOperations {
                         "the transaction timeout is " + timeoutMs + " ms; expected 1 to " + MAX_TIMEOUT_MS);
             }
             var init = new Command.InitTransactions(
-                    leader.nowMs(), id, (int) timeoutMs, random.nextLong(1, Long.MAX_VALUE), expected);
+                    leader.nowMs(),
+                    id,
+                    (int) timeoutMs,
+                    TransactionalIdShares.producerId(call.principalOrAddress(), random.nextLong()),
+                    expected);
             return ((Result.Initialized) apply(call, init)).producer();
         });
     }

@@ -770,7 +770,6 @@ public final class LogIndex {
 
     /**
      * Returns the commands that abort the transactions that have timed out, and forget the ids that have been idle for {@code idleMs}.
-     * While there are nearly too many ids, the idle time is at most an hour.
      */
     public List<Command> transactionExpiry(long nowMs, long idleMs, int idsPerCommand) {
         return transactions.expiry(nowMs, idleMs, idsPerCommand);

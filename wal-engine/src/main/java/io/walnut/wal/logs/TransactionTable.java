@@ -31,11 +31,6 @@ final class TransactionTable {
     static final int MAX_IDS = 100_000;
     static final int MAX_LOGS = LogSeries.MAX_LOGS;
 
-    /** Some clients use a new id for each transaction. While the table is nearly full, idle ids are kept for at most this long. */
-    private static final long CROWDED_IDLE_MS = 3_600_000;
-
-    private static final int CROWDED_IDS = MAX_IDS / 10 * 9;
-
     // Estimates of the heap.
     private static final int ID_BYTES = 180;
     private static final int LOG_BYTES = 28;
@@ -57,8 +52,7 @@ final class TransactionTable {
         if (known == null && byProducer.size() >= MAX_IDS) {
             return LogIndex.rejected(
                     Reason.TRANSACTION_LIMIT,
-                    "there are " + MAX_IDS
-                            + " transactional ids, which is the maximum; reuse ids, or wait until some have been idle for an hour");
+                    "there are " + MAX_IDS + " transactional ids, which is the maximum; reuse ids, or try again later");
         }
         if (known != null && expected != null && !expected.equals(known.producer())) {
             return expected.equals(known.previous())
@@ -277,9 +271,8 @@ final class TransactionTable {
     }
 
     /** See {@link LogIndex#transactionExpiry}. */
-    List<Command> expiry(long visibleMs, long usualIdleMs, int idsPerCommand) {
+    List<Command> expiry(long visibleMs, long idleMs, int idsPerCommand) {
         long nowMs = index.storedTime(visibleMs);
-        long idleMs = byProducer.size() >= CROWDED_IDS ? Math.min(usualIdleMs, CROWDED_IDLE_MS) : usualIdleMs;
         return byProducer.values().stream()
                 .filter(known -> known.hasExpired(nowMs, idleMs))
                 .map(known -> known.producer().producerId())

@@ -326,14 +326,17 @@ class TransactionTableTest {
 
     @Test
     @Tag("full")
-    void aFullTableRefusesNewIdsAndForgetsIdleOnesAfterAnHour() {
+    void aFullTableRefusesNewIdsUntilSomeAreEvicted() {
         for (int i = 1; i < TransactionTable.MAX_IDS; i++) {
             logs.apply(new Command.InitTransactions(0, "id-" + i, 100, 100L + i, null));
         }
         assertThat(logs.refusal(init("new", null))).isEqualTo(Reason.TRANSACTION_LIMIT);
         assertThat(logs.refusal(init("t", null))).isNull();
 
-        logs.index.transactionExpiry(3_600_005, 7 * DAY_MS, 4096).forEach(logs::apply);
+        assertThat(logs.index.transactionExpiry(DAY_MS, 7 * DAY_MS, 4096)).isEmpty();
+        new TransactionalIdShares(logs.index.transactions())
+                .eviction(90_000, DAY_MS, 4096)
+                .forEach(logs::apply);
         assertThat(logs.refusal(init("new", null))).isNull();
     }
 

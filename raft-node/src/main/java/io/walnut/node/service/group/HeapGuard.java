@@ -1,15 +1,19 @@
 package io.walnut.node.service.group;
 
 import com.codahale.metrics.Counter;
+import com.google.common.base.Suppliers;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.ServiceException;
 import io.walnut.node.service.ServiceException.Code;
+import io.walnut.node.service.ServiceOperation;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.HeapLimit;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Kind;
 import io.walnut.wal.logs.LogIndex;
+import io.walnut.wal.logs.TransactionalIdShares;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Locale;
@@ -28,6 +32,7 @@ public final class HeapGuard {
     private final MemberLimit own;
     private final Counter refusals;
     private final Map<String, Long> heard = new HashMap<>(); // guarded by this
+    private final Supplier<TransactionalIdShares> idShares;
     private volatile MemberLimit smallest;
 
     private record MemberLimit(String nodeId, HeapLimit limit) {}
@@ -35,6 +40,8 @@ public final class HeapGuard {
     HeapGuard(Supplier<LogIndex> index, NodeConfig config, long heapBytes, Counter refusals) {
         this.refusals = refusals;
         this.index = index;
+        this.idShares = Suppliers.memoizeWithExpiration(
+                () -> new TransactionalIdShares(index.get().transactions()), Duration.ofSeconds(5));
         this.own = new MemberLimit(
                 config.nodeId(), new HeapLimit(heapBytes / 100 * config.heap().percent()));
         this.smallest = own;
@@ -77,14 +84,35 @@ public final class HeapGuard {
         if (refused.isPresent()) {
             throw refusal(member, refused.get(), HeapLimit.seriesBytes(index.get(), command));
         }
+        if (command instanceof Command.InitTransactions init
+                && index.get().transaction(init.id()).isEmpty()) {
+            long count = usage().transactions().count();
+            int capacity = TransactionalIdShares.capacity(member.limit.bytes());
+            if (count > capacity && idShares.get().mustWait(init, count, capacity)) {
+                throw ServiceException.of(
+                        Code.OVERLOADED,
+                        "there are " + count + " transactional ids, expected at most " + capacity
+                                + "; reuse ids, or try again when older transactions have ended");
+            }
+        }
     }
 
     void check(AppendItem batch) throws ServiceException {
         MemberLimit member = smallest;
         Optional<Kind> refused = member.limit.refuses(index.get(), batch);
-        if (refused.isPresent()) {
+        if (refused.isPresent() && !(refused.get() == Kind.PRODUCERS && isOfCoordinator(batch))) {
             throw refusal(member, refused.get(), 0);
         }
+    }
+
+    /** A coordinator has one producer, without which all consumer groups stop. */
+    private boolean isOfCoordinator(AppendItem batch) {
+        return !batch.transactional()
+                && batch.writerEpoch() != Command.NO_EPOCH
+                && index.get()
+                        .describe(batch.logId())
+                        .filter(log -> log.name().startsWith(ServiceOperation.INTERNAL_PREFIX))
+                        .isPresent();
     }
 
     private ServiceException refusal(MemberLimit member, Kind kind, long neededBytes) {
@@ -108,9 +136,9 @@ public final class HeapGuard {
         return switch (kind) {
             case LOGS -> "delete logs that are no longer used";
             case CURSORS -> "remove cursors that are no longer used";
-            case PRODUCERS -> "reuse clients and appenders, lower producers.idle-time";
-            case TRANSACTIONS -> "reuse transactional ids, commit more often";
-            case COMPACTED_RANGES -> "trim or delete compacted logs";
+            case PRODUCERS -> "reuse clients, appenders and transactional ids, lower producers.idle-time";
+            case TRANSACTIONS -> "end open transactions, commit more often";
+            case COMPACTED_RANGES -> "trim or delete compacted logs and those with many aborted transactions";
             case BATCHES -> "start and upgrade all nodes so that batches can leave the heap, trim logs";
         };
     }
