@@ -85,9 +85,9 @@ public final class ArchiveIndex {
         return table.withDeadBytes();
     }
 
-    /** Returns whether a {@link Command.SweepPacks} with these values would change a pack. */
+    /** Returns whether a {@link Command.SweepPacks} with these values would change a pack or a deleted log. */
     public boolean needsSweep(long nowMs, long delayMs) {
-        return table.needsSweep(nowMs, delayMs);
+        return table.needsSweep(nowMs, delayMs) || index.deletedLogs().needsSweep(nowMs, delayMs);
     }
 
     /** Returns the highest id that a command has used or barred. */

@@ -427,6 +427,9 @@ public sealed interface Command {
      */
     record SweepPacks(long timestampMs, long delayMs, PackId barred) implements Command {}
 
+    /** Forgets the {@link DeletedLogs} without waiting for a sweep. */
+    record ForgetDeletedLogs() implements Command {}
+
     /** Says that all needed packs have been {@linkplain Pack#ownedBy copied} for the cluster with this history id. A restore writes this command. */
     record AdoptPacks(String history) implements Command {
         public AdoptPacks {
@@ -467,6 +470,7 @@ public sealed interface Command {
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Append _, Upgrade _ -> 1;
             case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
+            case ForgetDeletedLogs _ -> StateVersion.DELETED_LOGS;
             case Archive _, SweepPacks _, AdoptPacks _, SkipOffsets _ -> 3;
             case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
             case InitTransactions _, JoinTransaction _, EndTransaction _, ExpireTransactions _ -> 3;

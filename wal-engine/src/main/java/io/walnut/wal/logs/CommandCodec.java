@@ -217,6 +217,7 @@ final class CommandCodec {
                         .i64(skip.expectedEpoch())
                         .i64(skip.newEpoch())
                         .finish();
+            case Command.ForgetDeletedLogs _ -> new FieldWriter(39).i64(0).finish();
             case Command.AdoptPacks(String history) ->
                 new FieldWriter(34).i64(0).text(history).finish();
             case Append append -> append(append, Integer.MAX_VALUE).getFirst();

@@ -181,6 +181,7 @@ final class CommandDecoder {
                         positive("the delay", bytes.i64()),
                         new PackId(bytes.i64(), bytes.i64()));
             case 34 -> new Command.AdoptPacks(bytes.string());
+            case 39 -> new Command.ForgetDeletedLogs();
             case 40 -> new Command.SkipOffsets(first, bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64());
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };

@@ -119,6 +119,7 @@ public record HeapLimit(long bytes) {
                         Command.Archive _,
                         Command.SweepPacks _,
                         Command.AdoptPacks _,
+                        Command.ForgetDeletedLogs _,
                         Command.Upgrade _ -> null;
             };
         }

@@ -73,14 +73,14 @@ final class HeapMeter {
     /** Must be called before a command creates, changes or deletes the log with this id. */
     void beforeChange(long id) {
         if (changing.add(id)) {
-            add(byId.get(id), -1);
+            add(byId.stored(id), -1);
         }
     }
 
     /** Must be called after each command. */
     void settle() {
         if (!changing.isEmpty()) {
-            changing.forEach(id -> add(byId.get(id), 1));
+            changing.forEach(id -> add(byId.stored(id), 1));
             changing = new HashSet<>(); // clearing takes as long as the largest command so far
             settled = totals();
         }

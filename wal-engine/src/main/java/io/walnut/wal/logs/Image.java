@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
  *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
  *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
- *            | further flags v, if flagged: 1 holds, 2 end was hidden
+ *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted | if deleted: since + 1 v
  *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
  *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
  *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
@@ -87,6 +87,7 @@ final class Image {
     // The further flags.
     static final int HOLDS = 1;
     static final int END_WAS_HIDDEN = 2;
+    static final int DELETED = 4;
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -214,7 +215,8 @@ final class Image {
         List<OpenTransaction> transactions = log.openTransactions();
         boolean archive = log.policy().archives() || !log.archived().isEmpty();
         List<DeleteHolds.Hold> holds = log.compaction().holds().list();
-        int further = (holds.isEmpty() ? 0 : HOLDS) | (log.endWasHidden() ? END_WAS_HIDDEN : 0);
+        int further =
+                (holds.isEmpty() ? 0 : HOLDS) | (log.endWasHidden() ? END_WAS_HIDDEN : 0) | (log.deleted ? DELETED : 0);
         putVarint(out, info.id());
         putText(out, info.name());
         putVarint(out, info.createdMs());
@@ -231,6 +233,9 @@ final class Image {
                 | (further == 0 ? 0 : FURTHER_FLAGS));
         if (further != 0) {
             putVarint(out, further);
+        }
+        if (log.deleted) {
+            putVarint(out, log.deletedMs() + 1);
         }
         putVarint(out, log.batchesInHeap());
         BatchLocation[] before = {NO_BATCH};

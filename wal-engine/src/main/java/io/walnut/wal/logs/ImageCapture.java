@@ -123,7 +123,7 @@ public final class ImageCapture implements AutoCloseable {
     }
 
     private Image.Source allLogs() {
-        Iterator<LogState> current = byId.inOrder();
+        Iterator<LogState> current = byId.storedInOrder(0);
         return new Image.Source() {
             private @Nullable LogState ahead;
 
@@ -172,13 +172,13 @@ public final class ImageCapture implements AutoCloseable {
         }
         writtenId = id;
         LogState copy = preserved.remove(id);
-        LogState live = byId.get(id);
+        LogState live = byId.stored(id);
         return copy != null || live == null ? copy : live.copy();
     }
 
     /** Called before a log is changed or deleted. One that has been deleted already is preserved or was never captured. */
     synchronized void preserve(LogState log) {
-        if (!closed && log.id > writtenId && log.id < header.nextLogId() && byId.get(log.id) != null) {
+        if (!closed && log.id > writtenId && log.id < header.nextLogId() && byId.stored(log.id) != null) {
             preserved.computeIfAbsent(log.id, _ -> log.copy());
         }
     }

@@ -232,8 +232,11 @@ final class ImageReader {
                     + flags + ": " + LogName.problem(name).orElse("invalid bounds or flags"));
         }
         long further = (flags & Image.FURTHER_FLAGS) != 0 ? in.varint() : 0;
-        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN)) != 0) {
+        if ((further & ~(Image.HOLDS | Image.END_WAS_HIDDEN | Image.DELETED)) != 0) {
             throw new MalformedException("image: log " + id + " has the unknown further flags " + further);
+        }
+        if ((further & Image.DELETED) != 0) {
+            log.markDeleted(in.varint() - 1);
         }
         readBatches(in, log, version, start);
         if ((flags & Image.FILED) != 0) {

@@ -166,7 +166,7 @@ public final class IndexMaintenance implements Closeable {
         List<LogState> logs = new ArrayList<>();
         List<IndexFile> files = new ArrayList<>(before.list);
         try (var writer = new IndexFileWriter(directory, before.endLsn, endLsn)) {
-            for (Iterator<LogState> all = index.byId.inOrder(); all.hasNext(); ) {
+            for (Iterator<LogState> all = index.byId.storedInOrder(0); all.hasNext(); ) {
                 LogState log = all.next();
                 BatchIndex batches = log.copyIfInHeap();
                 if (batches != null) {
@@ -351,7 +351,7 @@ public final class IndexMaintenance implements Closeable {
     }
 
     private @Nullable LiveOffsets offsetsToKeep(long logId) {
-        LogState log = index.byId.get(logId);
+        LogState log = index.byId.stored(logId);
         return log == null ? null : log.uncountedOffsets();
     }
 
@@ -499,7 +499,7 @@ public final class IndexMaintenance implements Closeable {
         }
         var candidate = new IndexFiles(directory, replacing(List.of(old), file), index.files().endLsn);
         List<LogState> logs = new ArrayList<>();
-        for (Iterator<LogState> all = index.byId.inOrder(); all.hasNext(); ) {
+        for (Iterator<LogState> all = index.byId.storedInOrder(0); all.hasNext(); ) {
             LogState log = all.next();
             if (log.overlaps(old.fromLsn, old.toLsn)) {
                 requireNoHole(log.batches(candidate), old);

@@ -83,14 +83,14 @@ public record IndexPage(List<Entry> entries, Position next, long lastLsn) {
     public static IndexPage read(LogIndex index, Request request) {
         List<Entry> entries = new ArrayList<>();
         Position next = Position.END;
-        Iterator<LogState> logs = index.byId.inOrder(request.after.logId);
+        Iterator<LogState> logs = index.byId.storedInOrder(request.after.logId);
         for (int searched = 0; logs.hasNext() && next.equals(Position.END); ) {
             LogState log = logs.next();
             if (log.overlaps(request.fromLsn, request.toLsn)) {
                 Position start = log.id == request.after.logId ? request.after : new Position(log.id, 0, 0);
                 next = searched++ == MAX_LOGS
                         ? start
-                        : index.read(log.id, view -> readLog(view, request, start, entries))
+                        : index.readStored(log.id, view -> readLog(view, request, start, entries))
                                 .orElse(Position.END);
             }
         }

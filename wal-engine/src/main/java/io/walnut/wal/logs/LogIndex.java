@@ -41,6 +41,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +69,7 @@ public final class LogIndex {
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
     private final ArchiveIndex archive = new ArchiveIndex(this);
+    private final DeletedLogs deleted = new DeletedLogs(this);
     private final List<Listener> listeners = new CopyOnWriteArrayList<>();
 
     /** The logs with pending removals, each once. Includes deleted ones. */
@@ -197,8 +199,10 @@ public final class LogIndex {
                 case Command.Archive added -> archive.apply(added);
                 case Command.SweepPacks sweep -> {
                     archive.table.sweep(sweep);
+                    deleted.sweep(sweep.timestampMs(), sweep.delayMs());
                     yield new Result.Appends(List.of());
                 }
+                case Command.ForgetDeletedLogs _ -> deleted.forgetAll();
                 case Command.SkipOffsets skip -> skip(skip);
                 case Command.AdoptPacks(String history) -> {
                     archive.table.adopt(history);
@@ -385,11 +389,21 @@ public final class LogIndex {
     }
 
     Result delete(LogState log) {
-        Result deleted = done(log);
+        Result result = done(log);
         byName.remove(log);
-        byId.remove(log);
-        removeBefore(log, log.info().endOffset());
-        return deleted;
+        if (version >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
+            deleted.keep(log);
+        } else {
+            byId.remove(log);
+            removeBefore(log, log.info().endOffset());
+        }
+        return result;
+    }
+
+    /** Lets a log be found by its name, which another one may have had. */
+    void giveName(LogState log) {
+        Optional.ofNullable(byName.get(log.name())).ifPresent(byName::remove);
+        byName.put(log);
     }
 
     void abort(LogState log, long producerId) {
@@ -601,6 +615,11 @@ public final class LogIndex {
         return archive;
     }
 
+    /** Returns the deleted logs that a backup can still save. */
+    public DeletedLogs deletedLogs() {
+        return deleted;
+    }
+
     Rewinds rewinds() {
         return rewinds;
     }
@@ -616,7 +635,7 @@ public final class LogIndex {
 
     /** Returns the number of logs. */
     public int size() {
-        return byId.size();
+        return byId.size() - deleted.size();
     }
 
     /**
@@ -666,10 +685,10 @@ public final class LogIndex {
      * were appended before the call and are still live when it returns. The visitor may block.
      */
     public void eachBatch(long fromLsn, long toLsn, BiConsumer<LogInfo, BatchLocation> visitor) {
-        for (Iterator<LogState> logs = byId.inOrder(); logs.hasNext(); ) {
+        for (Iterator<LogState> logs = byId.storedInOrder(0); logs.hasNext(); ) {
             LogState next = logs.next();
             if (next.overlaps(fromLsn, toLsn)) {
-                Optional<LogInfo> _ = read(next.id, log -> {
+                Optional<LogInfo> _ = readStored(next.id, log -> {
                     Rewinds times = rewinds;
                     LogInfo info = times.visible(log.info());
                     log.visit(SearchKey.LSN, fromLsn, batch -> {
@@ -686,11 +705,20 @@ public final class LogIndex {
 
     /** Looks at the batches of a log without a lock. Empty if the log does not exist. */
     <T> Optional<T> read(long logId, Function<LogBatches, T> query) {
+        return read(logId, byId::get, query);
+    }
+
+    /** The same for a log that may be one of the {@link DeletedLogs}. */
+    <T> Optional<T> readStored(long logId, Function<LogBatches, T> query) {
+        return read(logId, byId::stored, query);
+    }
+
+    private <T> Optional<T> read(long logId, LongFunction<@Nullable LogState> logs, Function<LogBatches, T> query) {
         while (true) {
             try (IndexFiles pinned = pinFiles()) {
-                LogState log = byId.get(logId);
+                LogState log = logs.apply(logId);
                 LogBatches view = log == null ? null : log.batches(pinned);
-                if (view == null || byId.get(logId) == null) { // a deletion trims the log, which readers must not see
+                if (view == null || logs.apply(logId) == null) { // a deletion trims the log, which readers must not see
                     return Optional.empty();
                 }
                 if (pinned == files) { // otherwise the log may count on a file that came later
@@ -967,7 +995,7 @@ public final class LogIndex {
         var header =
                 new Image.Header(version, nextLogId, lastTimestampMs, rewinds, pinned.list, pinned.endLsn, List.of());
         ImageLayers.Plan plan =
-                version >= StateVersion.INDEX_FILES ? byId.layers.plan(size()) : ImageLayers.Plan.ALL_LOGS;
+                version >= StateVersion.INDEX_FILES ? byId.layers.plan(byId.size()) : ImageLayers.Plan.ALL_LOGS;
         var capture = new ImageCapture(
                 byId, header, pinned, plan, neededLsn(), transactions.all(), archive.table.save(), keys.encode());
         byId.captures.add(capture);
@@ -1013,12 +1041,14 @@ public final class LogIndex {
         if (log == null) {
             return;
         }
-        if (byName.get(log.name()) != null) {
+        if (!log.deleted && byName.get(log.name()) != null) {
             throw new MalformedException("image: two logs have the name '" + log.name() + "'");
         }
         long _ = log.moveToFiles(files.endLsn); // a layer may be older than the newest files of batches
         byId.put(log);
-        if (!log.name().equals(IdempotencyKeys.LOG_NAME)) {
+        if (log.deleted) {
+            deleted.add(log);
+        } else if (!log.name().equals(IdempotencyKeys.LOG_NAME)) {
             byName.put(log);
         }
         needed.update(log);

@@ -35,6 +35,9 @@ final class LogState extends BatchIndex {
     final byte[] nameBytes; // not a String, which would be one more object for each of perhaps a million logs
     final long createdMs;
 
+    /** Whether this is one of the {@link DeletedLogs}. */
+    volatile boolean deleted;
+
     private boolean sealed;
     private boolean endWasHidden;
     private @Nullable Extras extras; // null for most logs
@@ -55,6 +58,7 @@ final class LogState extends BatchIndex {
         Compaction compaction = Compaction.NONE;
         Extents archived = Extents.NONE;
         long writerEpoch;
+        long deletedMs;
         String attributes = "";
 
         @Nullable
@@ -73,6 +77,7 @@ final class LogState extends BatchIndex {
         nameBytes = other.nameBytes;
         createdMs = other.createdMs;
         sealed = other.sealed;
+        deleted = other.deleted;
         endWasHidden = other.endWasHidden;
         packedProducers = other.producers == null ? other.packedProducers : packed(other.producers);
         Extras source = other.extras;
@@ -85,6 +90,7 @@ final class LogState extends BatchIndex {
             own.compaction = source.compaction;
             own.archived = source.archived;
             own.writerEpoch = source.writerEpoch;
+            own.deletedMs = source.deletedMs;
             extras = own;
             other.openTransactions().forEach(this::join);
         }
@@ -471,6 +477,16 @@ final class LogState extends BatchIndex {
         extras().compaction = last.withRemoved(last.removed().union(gap));
         skipOffsets(offset - endOffset());
         endWasHidden = false;
+    }
+
+    /** Marks the log as deleted, with the time of the first sweep that has found it so. */
+    synchronized void markDeleted(long sweptMs) {
+        extras().deletedMs = sweptMs;
+        deleted = true;
+    }
+
+    synchronized long deletedMs() {
+        return extras().deletedMs;
     }
 
     synchronized void seal() {

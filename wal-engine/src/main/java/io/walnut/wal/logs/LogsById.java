@@ -13,11 +13,14 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The logs by id. Ids are assigned in order, so the logs are stored in pages of 64 consecutive ids, at five bytes per log. A
  * page is removed with its last log. One thread makes changes, while any thread can read.
+ *
+ * <p>The {@link DeletedLogs} count for the size, but only the methods with "stored" in their names return them.
  */
 final class LogsById {
     static final int PAGE = 64;
@@ -60,6 +63,12 @@ final class LogsById {
 
     @Nullable
     LogState get(long id) {
+        LogState log = stored(id);
+        return log == null || log.deleted ? null : log;
+    }
+
+    @Nullable
+    LogState stored(long id) {
         AtomicReferenceArray<@Nullable LogState> page = pages.get(page(id));
         return page == null ? null : page.get(place(id));
     }
@@ -69,12 +78,16 @@ final class LogsById {
     LogState forChange(long id) {
         LogState log = get(id);
         if (log != null) {
-            preserve(log);
-            changed.add(log);
-            layers.changed(id);
-            heap.beforeChange(id);
+            beforeChange(log);
         }
         return log;
+    }
+
+    void beforeChange(LogState log) {
+        preserve(log);
+        changed.add(log);
+        layers.changed(log.id);
+        heap.beforeChange(log.id);
     }
 
     /** Lets the images that are being written copy a log. Must be called before it changes. */
@@ -101,17 +114,20 @@ final class LogsById {
 
     /** Returns all logs, sorted by id. */
     Iterator<LogState> inOrder() {
-        return inOrder(0);
+        return storedFrom(0).filter(log -> !log.deleted).iterator();
     }
 
     /** Returns the logs from an id on, sorted by id. */
-    Iterator<LogState> inOrder(long fromId) {
+    Iterator<LogState> storedInOrder(long fromId) {
+        return storedFrom(fromId).iterator();
+    }
+
+    private Stream<LogState> storedFrom(long fromId) {
         return pages.keySet().stream()
                 .filter(page -> page >= page(fromId))
                 .sorted()
-                .flatMap(page -> inPage(page).stream())
-                .filter(log -> log.id >= fromId)
-                .iterator();
+                .flatMap(page -> storedInPage(page).stream())
+                .filter(log -> log.id >= fromId);
     }
 
     /** Returns a view of the numbers of the pages that have logs. */
@@ -121,6 +137,12 @@ final class LogsById {
 
     /** Returns the logs of a page, sorted by id. */
     List<LogState> inPage(long number) {
+        List<LogState> logs = storedInPage(number);
+        logs.removeIf(log -> log.deleted);
+        return logs;
+    }
+
+    private List<LogState> storedInPage(long number) {
         AtomicReferenceArray<@Nullable LogState> page = pages.get(number);
         List<LogState> logs = new ArrayList<>(PAGE);
         for (int i = 0; page != null && i < PAGE; i++) {

@@ -61,6 +61,9 @@ public final class StateVersion {
     /** A producer whose transaction has timed out may abort it, and ask for the next epoch. */
     public static final int TIMEOUT_RECOVERY = 4;
 
+    /** A deleted log with archived records stays in the images for a while. */
+    public static final int DELETED_LOGS = 4;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0");
 

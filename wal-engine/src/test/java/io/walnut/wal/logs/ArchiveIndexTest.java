@@ -10,6 +10,8 @@ import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -80,6 +82,94 @@ class ArchiveIndexTest {
         logs.apply(new Command.SweepPacks(3_100, 100, PackId.NONE));
         assertThat(archive().mayDelete(pack)).isTrue();
         assertThat(archive().packBytes()).isZero();
+    }
+
+    @Test
+    void deletedLogKeepsItsRecordsUnseenAndReleasesItsName() throws Exception {
+        deleteHalfArchivedLog();
+        assertThat(logs.index.describe(1)).isEmpty();
+        assertThat(logs.index.ids()).isEmpty();
+        assertThat(logs.index.size()).isZero();
+        assertThat(archive().backlogs(1_000)).isEmpty();
+        assertThat(archive().neededPacks()).isEmpty();
+        for (long logId = 2; logId < 40; logId++) { // so that files are merged, and layers written
+            assertThat(logs.refusal(new Command.Create(200, logId == 2 ? "a" : "b" + logId)))
+                    .isNull();
+            var item = new Command.AppendItem(logId, 0, 0, 0, 1, 0, ByteBuffer.allocate(10));
+            logs.apply(new Command.Append(200, Collections.nCopies(7, item)));
+            logs.apply(
+                    new Command.Append(200, List.of(new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(1)))));
+            logs.maintain();
+            logs.restart(new Command.ForgetDeletedLogs());
+        }
+        List<Long> live = new ArrayList<>();
+        logs.index.eachBatch(0, Long.MAX_VALUE, (log, _) -> live.add(log.id()));
+        assertThat(Collections.frequency(live, 1L)).as("what the cleaner keeps").isEqualTo(10);
+
+        logs.index.deletedLogs().reveal("a");
+
+        assertThat(logs.index.describe("a").orElseThrow().endOffset()).isEqualTo(20);
+        assertThat(archive().extents(1).endOffset()).isEqualTo(10);
+        assertThat(logs.index.locate(1, 0, 100)).hasSize(10);
+    }
+
+    @Test
+    void deletedLogIsForgottenTogetherWithItsPack() throws Exception {
+        PackId pack = deleteHalfArchivedLog();
+        logs.restart();
+        logs.apply(new Command.SweepPacks(3_000, 100, PackId.NONE));
+        logs.restart();
+        logs.apply(new Command.SweepPacks(3_099, 100, PackId.NONE));
+        assertThat(logs.index.neededLsn()).isNotEqualTo(LogIndex.NEEDS_NONE);
+
+        logs.apply(new Command.SweepPacks(3_100, 100, PackId.NONE));
+
+        logs.maintain();
+        assertThat(logs.index.neededLsn()).isEqualTo(LogIndex.NEEDS_NONE);
+        assertThat(logs.index.heapUsage().logs().bytes()).isZero();
+        assertThat(archive().mayDelete(pack)).isTrue();
+        logs.restart();
+        assertThat(logs.index.deletedLogs().size()).isZero();
+    }
+
+    @Test
+    void deletedLogLosesItsOpenTransaction() throws Exception {
+        append(1);
+        archive(0, 1);
+        var producer = new ProducerEpoch(7, 0);
+        logs.apply(new Command.InitTransactions(1, "t", 1000, 7, null));
+        logs.apply(new Command.JoinTransaction(1, "t", producer, List.of(1L)));
+        logs.apply(new Command.Append(
+                1, List.of(new Command.AppendItem(1, 7, 0, 0, 1, 0, ByteBuffer.allocate(1)).inTransaction())));
+
+        logs.apply(new Command.Delete("a", 1));
+        logs.apply(new Command.EndTransaction(1, "t", producer, false));
+        logs.restart();
+
+        logs.index.deletedLogs().reveal("a");
+        assertThat(logs.index.stableOffset(1)).hasValue(3);
+        assertThat(logs.index.locate(1, 0, 100)).isEmpty();
+    }
+
+    @Test
+    void version3KeepsNoDeletedLog() {
+        logs.index = new LogIndex();
+        logs.apply(new Command.Upgrade(3));
+        logs.apply(new Command.Configure(1, "a", 0, true, Map.of(LogPolicy.Setting.KEEP_LOCAL_BYTES, 1L)));
+        logs.apply(new Command.Append(100, List.of(new Command.AppendItem(1, 0, 0, 0, 1, 0, ByteBuffer.allocate(10)))));
+        archive(0, 1);
+        assertThat(archive().neededPacks()).hasSize(1);
+
+        logs.apply(new Command.Delete("a", 1));
+
+        assertThat(logs.index.deletedLogs().size()).isZero();
+    }
+
+    private PackId deleteHalfArchivedLog() throws IOException {
+        append(20);
+        PackId pack = archive(0, 10).pack();
+        logs.apply(new Command.Delete("a", 1));
+        return pack;
     }
 
     @Test

@@ -141,6 +141,15 @@ class CommandTest {
     }
 
     @Test
+    void forgettingDeletedLogsIsKind39AndNeedsVersion4() throws MalformedException {
+        Command command = new Command.ForgetDeletedLogs();
+
+        assertThat(command.encode()).isEqualTo(ByteBuffer.wrap(new byte[] {1, 39, 0, 0, 0, 0, 0, 0, 0, 0}));
+        assertThat(Command.decode(command.encode())).isEqualTo(command);
+        assertThat(command.stateVersion()).isEqualTo(4);
+    }
+
+    @Test
     void theKindsFrom22HaveTheBytesOfTheFormatAndNeedVersion3() throws Exception {
         for (Map.Entry<String, Command> each : KINDS_FROM_22.entrySet()) {
             Command command = each.getValue();

@@ -202,6 +202,7 @@ final class NaiveLogs {
                     Command.Archive _,
                     Command.SweepPacks _,
                     Command.AdoptPacks _,
+                    Command.ForgetDeletedLogs _,
                     Command.SkipOffsets _,
                     Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
