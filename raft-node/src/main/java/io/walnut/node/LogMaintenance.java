@@ -45,6 +45,9 @@ final class LogMaintenance implements AutoCloseable {
     /** Used only by {@link #storeIdempotencyKeys}. */
     private CompletableFuture<?> storingKeys = CompletableFuture.completedFuture(null);
 
+    /** Used only by {@link #forgetDeletedLogs}. */
+    private CompletableFuture<?> forgetting = CompletableFuture.completedFuture(null);
+
     /** Starts retention and the other periodic tasks. */
     LogMaintenance(RaftGroupNode group, GroupLeader leader, NodeConfig config) {
         this.group = group;
@@ -66,6 +69,9 @@ final class LogMaintenance implements AutoCloseable {
         repeatWhileLeader("finalize the upgrade", this::finalizeUpgrade);
         repeatWhileLeader("correct the time of the logs", this::correctTime);
         repeatWhileLeader("store idempotency keys", this::storeIdempotencyKeys);
+        repeatWhileLeader(
+                "forget deleted logs",
+                () -> forgetDeletedLogs(config.tierStore().isPresent()));
     }
 
     private void repeatWhileLeader(String action, Runnable task) {
@@ -140,6 +146,18 @@ final class LogMaintenance implements AutoCloseable {
                     .clock()
                     .now()
                     .ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
+        }
+    }
+
+    /** Deleting a log must remain a way out of a full disk or heap. Without a store, no sweep would ever forget it. Does not block. */
+    private void forgetDeletedLogs(boolean hasStore) {
+        if (forgetting.isDone()
+                && pages.index().deletedLogs().size() > 0
+                && (!hasStore
+                        || leader.freeSpace().isFull()
+                        || leader.heap().usage().bytes()
+                                >= leader.heap().smallestLimit().bytes())) {
+            forgetting = leader.submit(new Command.ForgetDeletedLogs());
         }
     }
 

@@ -253,6 +253,90 @@ class TieredBackupTest {
         }
     }
 
+    private String restoreLog(int exitCode, String log, String... more) {
+        return run(
+                exitCode,
+                Stream.concat(
+                                Stream.of("backup", "restore-log", backups, log, "--endpoints", source.endpoints()),
+                                Stream.of(more))
+                        .toArray());
+    }
+
+    /** The cleaner removes dead entries only after a live one. Those before it go at a time that a test cannot choose. */
+    private void startWithAnOldRecord() throws Exception {
+        start("1h");
+        walnut.createLog("old");
+        walnut.append("old", randomRecord(1));
+    }
+
+    /** Makes the node give up the entries that no log needs. */
+    private void dropDeadEntries() {
+        run(0, "cluster", "snapshot", "--endpoints", source.endpoints());
+        walnut.createLog("later"); // the segment with the last entry always stays
+        run(0, "cluster", "snapshot", "--endpoints", source.endpoints());
+        run(0, "cluster", "clean", "--endpoints", source.endpoints());
+    }
+
+    @Test
+    void aDeletedArchivedLogReturnsWholeAlthoughItsEntriesAreGone() throws Exception {
+        startWithAnOldRecord();
+        backUp();
+        archive(walnut, 3, 500_000);
+        walnut.alter("orders", LogSettings.UNCHANGED.withKeepLocal(Duration.ofHours(6)));
+        walnut.append("orders", randomRecord(1000));
+        walnut.commitCursor("orders", "billing", 2);
+        List<String> records = content(walnut, "orders");
+        walnut.delete("orders");
+        dropDeadEntries();
+        backUp();
+
+        restoreLog(0, "orders", "--as=again");
+
+        assertThat(content(walnut, "again")).isEqualTo(records);
+        assertThat(walnut.cursor("again", "billing")).hasValue(2);
+        walnut.createLog("orders");
+        backUp();
+        assertThat(restoreLog(1, "orders", "--as=orders")).contains("--deleted");
+        restoreLog(0, "orders", "--as=orders", "--deleted");
+        assertThat(content(walnut, "orders")).isEqualTo(records);
+    }
+
+    @Test
+    void aLogWhoseLastRecordsAreGoneIsRestoredOnlyOnRequest() throws Exception {
+        startWithAnOldRecord();
+        walnut.append("orders", randomRecord(10));
+        String index = backUp().get("index").asText();
+        walnut.append("orders", randomRecord(900_000));
+        walnut.delete("orders");
+        dropDeadEntries();
+        backUp();
+
+        assertThat(restoreLog(1, "orders", "--as=again")).contains("up to offset 1", "--to-index");
+
+        assertThat(walnut.list("again")).isEmpty();
+        restoreLog(0, "orders", "--as=again", "--to-index", index);
+    }
+
+    @Test
+    void aNodeWithoutAStoreForgetsDeletedLogs() throws Exception {
+        start("1h");
+        archive(walnut, 1, 1000);
+        walnut.alter("orders", LogSettings.KEEP_ALL);
+        walnut.append("orders", randomRecord(1000));
+        walnut.delete("orders");
+        source.stopAll();
+
+        source.start(1, source.config(1, "test", directory.resolve("n1"), Map.of()));
+
+        source.awaitReady();
+        Members.await(
+                "the WAL is released",
+                () -> walnut.status()
+                        .disk()
+                        .filter(disk -> disk.oldestLog().isEmpty())
+                        .isPresent());
+    }
+
     /** Archives four records in two packs, and returns the files. */
     private List<Path> twoPacks() throws InterruptedException {
         archive(walnut, 3, 500_000);

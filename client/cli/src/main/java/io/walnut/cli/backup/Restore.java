@@ -10,7 +10,6 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
-import java.io.PrintWriter;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -93,8 +92,9 @@ public final class Restore implements AutoCloseable {
      * Opens the state at the chosen point for reading one log.
      *
      * @param search whether to ignore the point, and to take the last state of the log that the backups can provide
+     * @param onlyDeleted whether to pass over a log that has taken the name of a deleted one
      */
-    BackupState stateWith(String log, boolean search, Path scratch, PrintWriter err)
+    BackupState stateWith(String log, boolean search, boolean onlyDeleted, Path scratch)
             throws IOException, InterruptedException {
         List<Long> points =
                 search ? ids.reversed().stream().map(BackupId::index).distinct().toList() : List.of(index(scratch));
@@ -108,7 +108,20 @@ public final class Restore implements AutoCloseable {
                 if (state.index() < index) {
                     state.replay(read(before), index);
                 }
-                Optional<LogInfo> found = state.logs().describe(log);
+                Optional<LogInfo> found = state.logs().describe(log).filter(_ -> !onlyDeleted);
+                if (state.logs().deletedLogs().has(log)) {
+                    if (found.isEmpty()) {
+                        state.finish();
+                        state.logs().deletedLogs().reveal(log);
+                        return state;
+                    }
+                    // Producers often create a deleted log again, and the new one is rarely what the user wants back.
+                    if (search) {
+                        throw new IOException("the backup has a deleted log '" + log
+                                + "' and a new one of that name; add --deleted for the first, or --to-index " + index
+                                + " for the second");
+                    }
+                }
                 if (found.isPresent()) {
                     if (search && before < ids.size() && !state.replayUntilDeleted(read(before), found.get())) {
                         throw new IOException("log '" + log + "' was deleted later than index " + state.index()
@@ -125,11 +138,12 @@ public final class Restore implements AutoCloseable {
             }
             state.close();
         }
+        String wanted = (onlyDeleted ? "deleted archived log '" : "log '") + log;
         throw new IOException(
                 search
-                        ? "no backup has a log '" + log
+                        ? "no backup has a " + wanted
                                 + "'; check the name, or choose a point between two backups with --to-time"
-                        : "there was no log '" + log + "' at index " + points.getFirst()
+                        : "there was no " + wanted + "' at index " + points.getFirst()
                                 + "; check the name, or choose another point");
     }
 

@@ -54,6 +54,9 @@ final class RestoreLogCommand implements Callable<Integer> {
             description = "Leave out the records below this offset that are not restored yet, to get past lost ones.")
     long skipTo;
 
+    @Option(names = "--deleted", description = "Restore a deleted archived log although a new log has taken its name.")
+    boolean deleted;
+
     @Spec
     CommandSpec spec;
 
@@ -73,7 +76,7 @@ final class RestoreLogCommand implements Callable<Integer> {
         Path scratch = Files.createTempDirectory("walnut-backup-");
         try (Restore restore = point.open();
                 Walnut walnut = client.connect(parent.terminal);
-                BackupState state = restore.stateWith(log, !point.isGiven(), scratch, err)) {
+                BackupState state = restore.stateWith(log, !point.isGiven(), deleted, scratch)) {
             LogInfo source = state.logs().describe(log).orElseThrow();
             err.println(Printable.of("walnut: restoring '" + log + "' as it was at index " + state.index()));
             err.flush();

@@ -85,7 +85,7 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 4, null);
-                BackupState state = restore.stateWith("a", false, directory, new PrintWriter(new StringWriter()))) {
+                BackupState state = restore.stateWith("a", false, false, directory)) {
             RecordPage page = state.read(state.logs().describe("a").orElseThrow(), 0);
             assertThat(page.runs()).extracting(RecordPage.Run::baseOffset).containsExactly(1L);
             assertThat(page.nextOffset()).isEqualTo(3);
@@ -113,7 +113,7 @@ class RestoreTest {
                 directory);
 
         try (Restore restore = new Restore(archive, archive.ids(), 3, null);
-                BackupState state = restore.stateWith("a", false, directory, new PrintWriter(new StringWriter()))) {
+                BackupState state = restore.stateWith("a", false, false, directory)) {
             assertThat(state.read(state.logs().describe("a").orElseThrow(), 0).runs())
                     .hasSize(1);
 

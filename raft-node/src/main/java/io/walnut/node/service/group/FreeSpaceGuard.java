@@ -35,6 +35,11 @@ public final class FreeSpaceGuard {
         groupFull = why;
     }
 
+    /** Returns whether records are refused. */
+    public boolean isFull() {
+        return !groupFull.isEmpty() || ownDiskFull.get().isPresent();
+    }
+
     /** Throws if the disks are full. */
     void check() throws ServiceException {
         String why = groupFull;
