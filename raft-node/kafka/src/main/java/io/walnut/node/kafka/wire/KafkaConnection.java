@@ -19,6 +19,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -79,6 +80,9 @@ final class KafkaConnection {
 
     /** The time for a transfer whose memory other connections need. */
     private static final Duration CONTENDED_TRANSFER_TIME = Duration.ofSeconds(5);
+
+    /** A stop does not wait for these requests. Clients repeat them at another node, which is always safe. */
+    private static final Set<ApiKeys> LONG_POLLS = Set.of(ApiKeys.FETCH, ApiKeys.JOIN_GROUP, ApiKeys.SYNC_GROUP);
 
     private final KafkaPort port;
     private final Channel channel;
@@ -224,6 +228,20 @@ final class KafkaConnection {
         if (socket.isUnauthenticated()) {
             checkSize(size, MAX_UNAUTHENTICATED_BYTES);
         }
+        boolean awaited = !LONG_POLLS.contains(ApiKeys.forId(start.getShort(0))) && port.unanswered.tryAcquire();
+        try {
+            readAndAnswer(size, start, authentication);
+        } finally {
+            if (awaited) {
+                CompletableFuture<?> sent =
+                        responses.isEmpty() ? CompletableFuture.completedFuture(null) : responses.getLast().done;
+                var _ = sent.whenComplete((_, _) -> port.unanswered.release());
+            }
+        }
+    }
+
+    private void readAndAnswer(int size, ByteBuffer start, KafkaAuthentication authentication)
+            throws ExecutionException, InterruptedException {
         port.metrics.kafkaRequests.inc();
         boolean pipelined = port.apis.isPipelined(ApiKeys.forId(start.getShort(0)));
         awaitResponses(pipelined ? MAX_PIPELINED - 1 : 0);

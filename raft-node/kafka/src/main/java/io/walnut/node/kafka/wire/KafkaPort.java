@@ -11,10 +11,15 @@ import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.security.AccessControl;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Listens on the Kafka port, and on the external one if it is configured. Both share their limits. Thread-safe. */
 public final class KafkaPort implements AutoCloseable {
+    private static final Duration DRAIN = Duration.ofSeconds(2);
+
     static final AtomicLong ACCEPTED_CONNECTIONS = new AtomicLong();
 
     final Apis apis;
@@ -24,6 +29,10 @@ public final class KafkaPort implements AutoCloseable {
     final boolean usesTls;
     final int brokerId;
     final RateLimitedWarnings warnings = new RateLimitedWarnings(KafkaPort.class);
+
+    /** Each request that a stop should wait for holds one permit until its response is sent. */
+    final Semaphore unanswered = new Semaphore(Integer.MAX_VALUE);
+
     private final ConnectionGate gate;
     private final PortThreads threads =
             new PortThreads("kafka-port", Runtime.getRuntime().availableProcessors());
@@ -68,8 +77,15 @@ public final class KafkaPort implements AutoCloseable {
                 channel -> new KafkaConnection(this, channel, gate.accept(channel), external).start());
     }
 
+    /** Refuses new connections, waits briefly for a moment at which all requests are answered, and closes the connections. */
     @Override
     public void close() {
+        threads.stopListening();
+        try {
+            boolean _ = unanswered.tryAcquire(Integer.MAX_VALUE, DRAIN.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
         gate.close();
         threads.close();
     }

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
@@ -185,6 +186,27 @@ class KafkaPortTest {
             assertThat(bad.isClosedByNode()).as(name).isTrue();
             assertThat(versions(good).data().errorCode()).isZero();
             assertThat(cluster.metric(1, "walnut_kafka_disconnects_total")).isEqualTo(before + 1);
+        }
+    }
+
+    @Test
+    void aStopWaitsForARequestThatHasBegun(@TempDir Path directory) throws Exception {
+        byte[] request = HexFormat.of().parseHex("0000000a" + "0012" + "0000" + "00000007" + "ffff");
+        try (var own = new KafkaCluster(directory, 1, Map.of());
+                var connection = new RawConnection(own.port(1, "kafka"))) {
+            connection.sendBytes(Arrays.copyOf(request, 8));
+            LoopbackCluster.await("the request has begun", () -> own.metric(1, "walnut_kafka_requests_total") == 1);
+            Thread stop = Thread.ofPlatform().start(() -> own.stop(1));
+            LoopbackCluster.await("the port refuses connections", () -> {
+                try (var _ = new RawConnection(own.port(1, "kafka"))) {
+                    return false;
+                } catch (IOException e) {
+                    return true;
+                }
+            });
+            connection.sendBytes(Arrays.copyOfRange(request, 8, request.length));
+            assertThat(connection.receiveFrame().getInt()).isEqualTo(7);
+            stop.join();
         }
     }
 }
