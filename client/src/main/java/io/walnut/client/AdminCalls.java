@@ -35,6 +35,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -58,6 +59,7 @@ final class AdminCalls {
         CreateLogRequest request = CreateLogRequest.newBuilder()
                 .setName(LogNames.check(log))
                 .setIfAbsent(ifAbsent)
+                .setRequestId(ifAbsent ? 0 : newRequestId())
                 .setSettings(settings.protocol())
                 .build();
         if (!settings.equals(LogSettings.KEEP_ALL)) {
@@ -65,6 +67,11 @@ final class AdminCalls {
         }
         return LogInfo.of(
                 caller.call(LogServiceGrpc.getCreateLogMethod(), request).getLog());
+    }
+
+    /** Lets a node tell a repeated attempt from the call of another client. */
+    static long newRequestId() {
+        return UUID.randomUUID().getLeastSignificantBits();
     }
 
     LogInfo describe(String log) {
@@ -161,7 +168,16 @@ final class AdminCalls {
         if (move.expectedOffset() >= 0) {
             request.setExpectedOffset(move.expectedOffset());
         }
-        CommitCursorResponse unused = caller.call(LogServiceGrpc.getCommitCursorMethod(), request.build(), end);
+        CommitCursorResponse unused = caller.call(
+                LogServiceGrpc.getCommitCursorMethod(),
+                request.build(),
+                end,
+                // Only the owner of a lease can have moved the cursor there. Without a lease, another client may have.
+                failure -> move.leaseEpoch() != 0
+                                && failure instanceof WalnutException.CursorMoved moved
+                                && moved.cursorOffset() == move.offset()
+                        ? CommitCursorResponse.getDefaultInstance()
+                        : null);
     }
 
     /** @param epoch 0 to take the lease, and otherwise that of the lease to extend or end */
@@ -245,9 +261,10 @@ final class AdminCalls {
                 caller.call(LogServiceGrpc.getTrimLogMethod(), request, end).getLog());
     }
 
-    void delete(String log) {
+    void delete(String log, boolean force) {
         Deadline end = cluster.newDeadline();
         DeleteLogRequest request = DeleteLogRequest.newBuilder()
+                .setForce(force)
                 .setName(log)
                 .setLogId(describe(log, end).id())
                 .build();

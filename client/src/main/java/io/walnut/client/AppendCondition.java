@@ -84,7 +84,7 @@ public record AppendCondition(
         return new AppendCondition(ANYWHERE, 0, null, ByteBuffer.wrap(key), offset);
     }
 
-    /** Like {@link #keyAt}, but the key must have no record, or its newest record must delete it. */
+    /** Like {@link #keyAt}, but the key must have no record, or its newest record must delete it or have expired. */
     public static AppendCondition keyAbsent(byte[] key) {
         return new AppendCondition(ANYWHERE, 0, null, ByteBuffer.wrap(key), ABSENT);
     }

@@ -82,6 +82,7 @@ public final class PartitionedLog {
                 CreatePartitionsRequest.newBuilder()
                         .setName(name)
                         .setPartitions(partitions)
+                        .setRequestId(AdminCalls.newRequestId())
                         .setSettings(settings.protocol())
                         .build());
         cached = null;

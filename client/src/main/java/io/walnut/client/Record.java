@@ -76,7 +76,7 @@ public final class Record {
     }
 
     /**
-     * Returns the same record with a time after which a compaction removes it. That counts from its {@link #time}, or from when it is
+     * Returns the same record with a time after which its key counts as absent. That counts from its {@link #time}, or from when it is
      * appended. Only a log that is {@linkplain LogSettings#withCompactByKey compacted by key} accepts such a record.
      *
      * @throws IllegalArgumentException if the time is shorter than a millisecond

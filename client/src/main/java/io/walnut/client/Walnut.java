@@ -343,7 +343,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
     /**
      * Returns the newest record of a key in a log that is compacted by key. Sees everything that was acknowledged before the call.
      *
-     * @return empty if the key has no record, or if its newest record deletes it
+     * @return empty if the key has no record, or if its newest record deletes it or has outlived its time to live
      * @throws WalnutException.InvalidRequest if the log is not compacted by key
      */
     public Optional<StoredRecord> get(String log, byte[] key) {
@@ -601,7 +601,8 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      *
      * @param log name of the log: 1 to 255 letters, digits, {@code '.'}, {@code '_'}, {@code '-'} and {@code '/'}
      * @throws WalnutException.LogExists if a log of that name exists. If {@link WalnutException#mayHaveBeenApplied} is true, this
-     *     call may have created it itself, in an attempt whose answer was lost
+     *     call may have created it itself, in an attempt that the leader no longer remembers
+     * @throws WalnutException.Refused if there would be both a log {@code x} and a partition {@code x/0}
      * @throws WalnutException.InvalidRequest if the name is not allowed
      */
     public LogInfo createLog(String log) {
@@ -830,9 +831,20 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * new log.
      *
      * @throws WalnutException.LogNotFound if the log does not exist
+     * @throws WalnutException.Refused if it is one of several partitions of a topic; see {@link PartitionedLog#delete}
      */
     public void delete(String log) {
-        admin.delete(log);
+        admin.delete(log, false);
+    }
+
+    /** Like {@link #delete}, but also deletes a partition. Until it exists again, clients can miss records of the other partitions. */
+    public void forceDelete(String log) {
+        admin.delete(log, true);
+    }
+
+    /** Deletes a log or a partition without blocking; see {@link #forceDelete}. */
+    public CompletableFuture<Void> forceDeleteAsync(String log) {
+        return async.run(() -> forceDelete(log));
     }
 
     /** Deletes a log without blocking; see {@link #delete}. */

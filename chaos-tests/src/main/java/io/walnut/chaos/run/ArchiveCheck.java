@@ -71,7 +71,7 @@ public final class ArchiveCheck {
 
     /** Deletes the logs, after which the store must become empty. */
     void deleteAll(Walnut walnut, List<String> logs) throws IOException, InterruptedException {
-        logs.forEach(walnut::delete);
+        logs.forEach(walnut::forceDelete);
         long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         Set<String> left = store.objects().keySet();
         while (!left.isEmpty() && pause(deadlineNanos)) {

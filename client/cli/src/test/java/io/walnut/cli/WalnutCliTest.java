@@ -85,19 +85,6 @@ class WalnutCliTest {
     }
 
     @Test
-    void creatingALogBesideATopicOfItsNameWarns() {
-        for (String log : List.of("a/0", "b", "c/01", "c", "dd", "d/0")) {
-            assertThat(walnut("log", "create", log).err()).isEmpty();
-        }
-        Run plain = walnut("log", "create", "a");
-        assertThat(plain.code()).isZero();
-        assertThat(plain.err()).contains("cannot see the log 'a'", "'a/0'");
-        Run partition = walnut("append", "--create", "b/0");
-        assertThat(partition.code()).isZero();
-        assertThat(partition.err()).contains("cannot see the log 'b'", "'b/0'");
-    }
-
-    @Test
     void removingTheOffsetsOfKafkaGroupsNeedsForce() {
         String log = "_kafka/groups";
         walnut("a\n".getBytes(UTF_8), "append", "--create", log);

@@ -183,7 +183,8 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
                     CallContexts.current(request),
                     request.getName().isEmpty() ? request.getGuardedName() : request.getName(),
                     LogMessages.settings(request.getSettings()),
-                    request.getIfAbsent());
+                    request.getIfAbsent(),
+                    request.getRequestId());
             return CreateLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(created.log()))
                     .setCreated(created.created())
@@ -287,7 +288,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void deleteLog(DeleteLogRequest request, StreamObserver<DeleteLogResponse> client) {
         errors.answer(client, () -> {
-            logs.delete(CallContexts.current(request), request.getName(), request.getLogId());
+            logs.delete(CallContexts.current(request), request.getName(), request.getLogId(), request.getForce());
             return DeleteLogResponse.getDefaultInstance();
         });
     }
@@ -300,7 +301,8 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
                             CallContexts.current(request),
                             request.getName(),
                             request.getPartitions(),
-                            LogMessages.settings(request.getSettings()));
+                            LogMessages.settings(request.getSettings()),
+                            request.getRequestId());
             return CreatePartitionsResponse.getDefaultInstance();
         });
     }

@@ -31,12 +31,14 @@ public final class LogCatalog {
     private final LogLeader leader;
     private final BoundedWait wait;
     private final Quotas quotas;
+    private final PartitionGuard guard;
 
-    LogCatalog(LogReplica replica, LogLeader leader, BoundedWait wait, Quotas quotas) {
+    LogCatalog(LogReplica replica, LogLeader leader, BoundedWait wait, Quotas quotas, PartitionGuard guard) {
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
         this.quotas = quotas;
+        this.guard = guard;
     }
 
     /** Counts one request towards the caller's quota. May block briefly. */
@@ -165,7 +167,8 @@ public final class LogCatalog {
             throws ServiceException {
         return change(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0, () -> {
             leader.checkConfigured(settings);
-            return add(new Command.CreateSeries(leader.nowMs(), name, count, settings, attributes));
+            return guard.createSeries(
+                    name, () -> add(new Command.CreateSeries(leader.nowMs(), name, count, settings, attributes)));
         });
     }
 

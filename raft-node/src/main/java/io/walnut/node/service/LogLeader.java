@@ -40,7 +40,12 @@ public interface LogLeader {
     CompletableFuture<AppendReceipt> append(AppendItem batch, long deadlineNanos, Runnable admitted);
 
     /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
-    CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent);
+    default CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent) {
+        return create(name, settings, ifAbsent, 0);
+    }
+
+    /** Creates a log, and lets every member remember the {@linkplain LogReplica#creationRequest id of the request}. */
+    CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent, long requestId);
 
     /** Changes or deletes a log, even if the disks are full. Returns it as it is after the change, or was before it was deleted. */
     CompletableFuture<LogInfo> change(Command command);

@@ -36,6 +36,7 @@ public final class LogOperations {
     private final LogLookup lookup;
     private final BoundedWait wait;
     private final CallRunner calls;
+    private final PartitionGuard guard;
 
     /**
      * Logs in the order of their names.
@@ -53,23 +54,44 @@ public final class LogOperations {
             LongFunction<CompletableFuture<?>> compaction,
             LogLookup lookup,
             BoundedWait wait,
-            CallRunner calls) {
+            CallRunner calls,
+            PartitionGuard guard) {
         this.replica = replica;
         this.leader = leader;
         this.compaction = compaction;
         this.lookup = lookup;
         this.wait = wait;
         this.calls = calls;
+        this.guard = guard;
     }
 
     /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
     public CreatedLog create(CallContext call, String name, Map<Setting, Long> settings, boolean ifAbsent)
             throws ServiceException {
+        return create(call, name, settings, ifAbsent, 0);
+    }
+
+    /** Creates a log. Also succeeds if an earlier attempt with the same {@code requestId} has created it, unless that id is 0. */
+    public CreatedLog create(
+            CallContext call, String name, Map<Setting, Long> settings, boolean ifAbsent, long requestId)
+            throws ServiceException {
         return calls.run(call, ServiceOperation.CREATE, name, () -> {
             ArgumentChecks.checkLogName(name);
             checkSettings(settings);
             leader.requireLeader();
-            return wait.forChange(call, leader.create(name, supported(settings), ifAbsent));
+            try {
+                return wait.forChange(
+                        call,
+                        guard.createLog(name, () -> leader.create(name, supported(settings), ifAbsent, requestId)));
+            } catch (ServiceException e) {
+                if (e.code() != Code.LOG_EXISTS || requestId == 0) {
+                    throw e;
+                }
+                return replica.find(name)
+                        .filter(log -> replica.creationRequest(log.id()).orElse(0) == requestId)
+                        .map(log -> new CreatedLog(log, true))
+                        .orElseThrow(() -> e);
+            }
         });
     }
 
@@ -215,9 +237,18 @@ public final class LogOperations {
         return log;
     }
 
-    public void delete(CallContext call, String name, long logId) throws ServiceException {
-        LogInfo _ = calls.run(
-                call, ServiceOperation.DELETE, name, () -> change(call, name, new Command.Delete(name, logId)));
+    /** Deletes a log. One of several partitions of a topic needs {@code force}. */
+    public void delete(CallContext call, String name, long logId, boolean force) throws ServiceException {
+        LogInfo _ = calls.run(call, ServiceOperation.DELETE, name, () -> {
+            if (!force
+                    && replica.find(name)
+                            .filter(log -> logId == Command.ANY_LOG || log.id() == logId)
+                            .isPresent()) {
+                leader.requireLeader();
+                guard.checkDeletion(name);
+            }
+            return change(call, name, new Command.Delete(name, logId));
+        });
     }
 
     /** Compacts a log by key, up to its current end. */

@@ -19,6 +19,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -60,7 +61,10 @@ public interface LogReplica {
      */
     RecordPage read(LogInfo log, PageReader.Query query, Consumer<Runnable> release) throws ServiceException;
 
-    /** See {@link KeyIndex#newest}. */
+    /** See {@link LogIndex#creationRequest}. */
+    OptionalLong creationRequest(long logId);
+
+    /** Like {@link KeyIndex#newest}, but also empty if the record has outlived its time to live. */
     Optional<RecordPage.Run> newestRecord(LogInfo log, ByteBuffer key, long deadlineNanos) throws ServiceException;
 
     /** See {@link KeyIndex#mayHaveUnstableRecord}. */

@@ -44,12 +44,13 @@ public final class NodeService implements AutoCloseable {
         LogLookup lookup = new LogLookup(replica, leader, wait);
         Quotas quotas = new Quotas(config.quota(), config.catchUpBytes(), metrics);
         CallRunner calls = new CallRunner(quotas);
+        PartitionGuard guard = new PartitionGuard(replica);
         this.status = status;
         this.tails = new TailWaiters(replica);
         this.appends = new AppendOperations(replica, leader, lookup, wait, quotas, config, metrics);
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
-        this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls);
-        this.catalog = new LogCatalog(replica, leader, wait, quotas);
+        this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
+        this.catalog = new LogCatalog(replica, leader, wait, quotas, guard);
         this.partitions = new PartitionOperations(catalog, lookup, calls);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config.limits(), metrics);

@@ -3,6 +3,7 @@ package io.walnut.node.service;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSeries;
+import io.walnut.wal.logs.StateVersion;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -22,8 +23,9 @@ public final class PartitionOperations {
         this.calls = calls;
     }
 
-    /** Creates all partitions or none. */
-    public void create(CallContext call, String name, int count, Map<Setting, Long> settings) throws ServiceException {
+    /** Creates all partitions or none. Also succeeds if an earlier attempt with the same {@code requestId}, other than 0, has done so. */
+    public void create(CallContext call, String name, int count, Map<Setting, Long> settings, long requestId)
+            throws ServiceException {
         call.authorize(ServiceOperation.CREATE, first(name));
         catalog.admit(call);
         ArgumentChecks.checkLogName(name);
@@ -32,7 +34,24 @@ public final class PartitionOperations {
             throw ServiceException.invalid("the number of partitions is " + Integer.toUnsignedString(count)
                     + "; expected 1 to " + LogSeries.MAX_LOGS);
         }
-        LogInfo _ = catalog.create(call, name, count, settings, "");
+        String origin = "walnut.request=" + Long.toHexString(requestId) + "\n";
+        try {
+            LogInfo _ = catalog.create(
+                    call,
+                    name,
+                    count,
+                    settings,
+                    catalog.stateVersion() >= StateVersion.TOPIC_DECLARATIONS ? origin : "");
+        } catch (ServiceException e) {
+            boolean repeated = e.code() == ServiceException.Code.LOG_EXISTS
+                    && requestId != 0
+                    && catalog.find(first(name))
+                            .filter(log -> catalog.attributes(log.id()).contains(origin))
+                            .isPresent();
+            if (!repeated) {
+                throw e;
+            }
+        }
     }
 
     /** Looks up a name. A permission on partition 0 is enough to count all partitions, as it is for Kafka's clients. */

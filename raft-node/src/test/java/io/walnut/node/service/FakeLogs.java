@@ -34,6 +34,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -309,7 +310,8 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<CreatedLog> create(String name, Map<LogPolicy.Setting, Long> settings, boolean ifAbsent) {
+    public CompletableFuture<CreatedLog> create(
+            String name, Map<LogPolicy.Setting, Long> settings, boolean ifAbsent, long requestId) {
         LogInfo existing;
         synchronized (this) {
             existing = logs.get(name);
@@ -475,6 +477,11 @@ public final class FakeLogs implements LogReplica, LogLeader, AutoCloseable {
     @Override
     public synchronized long appliedIndex() {
         return applied;
+    }
+
+    @Override
+    public OptionalLong creationRequest(long logId) {
+        return OptionalLong.of(0);
     }
 
     @Override

@@ -235,7 +235,7 @@ class NodeServiceTest {
                 () -> service.logs().trim(other, LOG, log.id(), 0),
                 () -> service.logs().fence(other, LOG, log.id(), 1),
                 () -> service.logs().compact(other, LOG, log.id()),
-                () -> service.logs().delete(other, LOG, log.id()),
+                () -> service.logs().delete(other, LOG, log.id(), false),
                 () -> service.cursors().commit(other, log.id(), update),
                 () -> service.cursors().remove(other, log.id(), update),
                 () -> service.cursors().lease(other, LOG, log.id(), "cursor", "me", 1, Command.NO_EPOCH),
@@ -290,7 +290,7 @@ class NodeServiceTest {
         assertFails(Code.INVALID_ARGUMENT, "offset", () -> service.logs().trim(owner, LOG, Command.ANY_LOG, -1));
         assertFails(
                 Code.LOG_NOT_FOUND, "own/missing", () -> service.logs().seal(owner, "own/missing", Command.ANY_LOG));
-        service.logs().delete(owner.withRequest(() -> "the last request"), LOG, Command.ANY_LOG);
+        service.logs().delete(owner.withRequest(() -> "the last request"), LOG, Command.ANY_LOG, false);
 
         LoopbackCluster.await(
                 "the last line", () -> files.audit(1).lines().anyMatch(line -> line.matches(".*the last request.*}")));

@@ -278,7 +278,7 @@ public sealed interface Command {
     /**
      * Changes some settings of a log, and keeps the others.
      *
-     * @param create whether to create the log with them; {@code logId} is then ignored
+     * @param create whether to create the log with them; {@code logId} is then the {@linkplain LogIndex#creationRequest id of the request}
      */
     record Configure(long timestampMs, String name, long logId, boolean create, Map<Setting, Long> changes)
             implements Command {

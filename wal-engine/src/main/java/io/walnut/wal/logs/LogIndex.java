@@ -65,6 +65,7 @@ public final class LogIndex {
     final TransactionTable transactions = new TransactionTable(this);
     private final KeyState keys = new KeyState(this);
     private final BatchCommands batches = new BatchCommands(this, needed, cursors, transactions, keys, batchesInHeap);
+    private final RecentCreations creations = new RecentCreations();
     private final SeriesCommands series = new SeriesCommands(this);
     private final DueLogs retention = new DueLogs(byId);
     private final DueLogs compactions = new DueLogs(byId);
@@ -159,7 +160,7 @@ public final class LogIndex {
             }
             Result result = switch (decoded) {
                 case Create(long timestampMs, String name, LogSettings settings) ->
-                    create(timestampMs, name, log -> log.alter(settings));
+                    create(timestampMs, name, 0, log -> log.alter(settings));
                 case Seal(String name, long logId) ->
                     withLog(name, logId, log -> {
                         log.seal();
@@ -259,7 +260,7 @@ public final class LogIndex {
         return version;
     }
 
-    private Result create(long timestampMs, String name, Consumer<LogState> setUp) {
+    private Result create(long timestampMs, String name, long requestId, Consumer<LogState> setUp) {
         Optional<String> problem = LogName.problem(name);
         if (problem.isPresent()) {
             return rejected(Reason.INVALID_NAME, problem.get());
@@ -270,8 +271,14 @@ public final class LogIndex {
         }
         LogState log = newLog(name, timestampMs);
         setUp.accept(log);
+        creations.add(log.id, requestId);
         publish(log);
         return done(log);
+    }
+
+    /** Returns the id of the request that created a log, or 0 if it had none. Empty unless the log was created recently, and on its own. */
+    public OptionalLong creationRequest(long logId) {
+        return creations.requestOf(logId);
     }
 
     /** Returns a log with the next id. Readers do not find it before {@link #publish}. */
@@ -299,7 +306,10 @@ public final class LogIndex {
         if (configure.create()) {
             return conflict(null, configure.changes())
                     .orElseGet(() -> create(
-                            configure.timestampMs(), configure.name(), log -> log.configure(configure.changes())));
+                            configure.timestampMs(),
+                            configure.name(),
+                            configure.logId(),
+                            log -> log.configure(configure.changes())));
         }
         keys.configured(configure.changes());
         return withLog(

@@ -1,6 +1,5 @@
 package io.walnut.cli.append;
 
-import io.walnut.cli.log.KafkaLogs;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.RootCommand;
@@ -243,7 +242,7 @@ public final class AppendCommand implements Callable<Integer> {
     /** Returns the partitions of the name, or none if it is that of a log. */
     private List<String> requireLog(Walnut walnut) throws IOException {
         if (create) {
-            KafkaLogs.warnIfHidden(walnut, walnut.createLogIfAbsent(log), terminal);
+            walnut.createLogIfAbsent(log);
             return List.of();
         }
         try {

@@ -82,7 +82,6 @@ public final class LogCommand implements Runnable {
             }
             LogInfo created = ifAbsent ? walnut.createLogIfAbsent(log, limits) : walnut.createLog(log, limits);
             client.output.print(terminal, LogRows.row(created));
-            KafkaLogs.warnIfHidden(walnut, created, terminal);
         }
 
         private void createPartitions(PartitionedLog logs, int count, LogSettings limits) throws IOException {
@@ -243,7 +242,8 @@ public final class LogCommand implements Runnable {
         @Option(
                 names = "--force",
                 description =
-                        "Allow this for " + KafkaLogs.GROUPS + ", although Kafka consumer groups lose their offsets.")
+                        "Allow this for one partition of a topic, although clients then miss records of the others, and for "
+                                + KafkaLogs.GROUPS + ", although Kafka consumer groups lose their offsets.")
         boolean force;
 
         @Option(names = "--partitions", description = "Delete the logs LOG/0, LOG/1 and so on, instead of the log LOG.")
@@ -258,6 +258,8 @@ public final class LogCommand implements Runnable {
             KafkaLogs.protectGroups(client.spec, log, force);
             if (partitions) {
                 walnut.partitioned(log).delete();
+            } else if (force) {
+                walnut.forceDelete(log);
             } else {
                 walnut.delete(log);
             }

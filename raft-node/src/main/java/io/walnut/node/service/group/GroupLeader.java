@@ -19,6 +19,7 @@ import io.walnut.wal.logs.Command.AppendItem;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
+import io.walnut.wal.logs.StateVersion;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -149,7 +150,8 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<CreatedLog> create(String name, Map<Setting, Long> settings, boolean ifAbsent) {
+    public CompletableFuture<CreatedLog> create(
+            String name, Map<Setting, Long> settings, boolean ifAbsent, long requestId) {
         try {
             freeSpace.check();
         } catch (ServiceException full) {
@@ -162,9 +164,10 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
-        Command create = settings.values().stream().allMatch(value -> value == 0)
+        boolean hasId = requestId != 0 && replica.stateVersion() >= StateVersion.SETTINGS;
+        Command create = !hasId && settings.values().stream().allMatch(value -> value == 0)
                 ? new Command.Create(nowMs, name)
-                : new Command.Configure(nowMs, name, Command.ANY_LOG, true, settings);
+                : new Command.Configure(nowMs, name, requestId, true, settings);
         return change(create).thenApply(log -> new CreatedLog(log, true)).exceptionally(failure -> {
             if (ifAbsent
                     && failure.getCause() instanceof ServiceException refused

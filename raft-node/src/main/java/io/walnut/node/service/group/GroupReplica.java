@@ -33,6 +33,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -155,6 +156,11 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     /** Returns the current state of the same log. */
     private Optional<LogInfo> current(LogInfo log) {
         return find(log.name()).filter(found -> found.id() == log.id());
+    }
+
+    @Override
+    public OptionalLong creationRequest(long logId) {
+        return pages.index().creationRequest(logId);
     }
 
     @Override

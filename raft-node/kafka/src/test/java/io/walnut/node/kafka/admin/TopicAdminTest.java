@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
+import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.topic.Topics;
@@ -167,7 +168,8 @@ class TopicAdminTest {
     @Test
     void topicEndsAtItsFirstMissingPartition() throws Exception {
         create("gap", 6, Map.of()).get();
-        cluster.walnut().delete("gap/3");
+        assertThatThrownBy(() -> cluster.walnut().delete("gap/3")).isInstanceOf(WalnutException.Refused.class);
+        cluster.walnut().forceDelete("gap/3");
 
         assertThat(describe("gap").get().partitions()).hasSize(3);
         admin.deleteTopics(List.of("gap")).all().get();
