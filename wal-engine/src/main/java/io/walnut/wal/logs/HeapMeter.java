@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>a log takes 155 B while it is empty, and 265 B with a batch and a producer. Its first setting, cursor or writer epoch adds up
- *       to 240 B, and each archived extent 150 B;
+ *       to 265 B, and each archived extent 150 B;
  *   <li>a cursor takes 145 B, or 200 B while it is leased;
  *   <li>a producer takes 240 B, plus 45 B for each further batch up to 32, and much less in an idle log with up to 16 producers;
  *   <li>a compacted range takes 16 B, and a batch that is not in an index file yet 8 B.
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class HeapMeter {
     private static final int LOG_BYTES = 120;
     private static final int FIRST_BATCH_BYTES = 40;
-    private static final int EXTRAS_BYTES = 232;
+    private static final int EXTRAS_BYTES = 256;
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
