@@ -225,6 +225,15 @@ groups:
           summary: An object with archived records is damaged or missing.
           description: The log of member {{ $labels.member }} names the object. Put back a good copy.
           runbook_url: docs/operate/runbooks.md#walnutalarmarchivedamage
+      - alert: WalnutAlarmArchiveShared
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="archive-shared"}) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Another copy of the cluster has used its archive.
+          description: Member {{ $labels.member }} deletes no packs. Check that the cluster runs on its newest data directories.
+          runbook_url: docs/operate/runbooks.md#walnutalarmarchiveshared
       - alert: WalnutAlarmHeap
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
         for: 5m

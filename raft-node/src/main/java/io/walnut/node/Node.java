@@ -175,7 +175,7 @@ public final class Node implements AutoCloseable {
                                     metrics,
                                     access,
                                     new AdminServices(
-                                            group, config, service.imports(), leader.finalizer(), packsForBackups)));
+                                            group, config, service.imports(), leader.finalizer(), tier.admin(), packsForBackups)));
             Node node = new Node(config, group, leader, grpc, opened);
             if (embedded) {
                 return node;

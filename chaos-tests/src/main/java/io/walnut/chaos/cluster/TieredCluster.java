@@ -3,6 +3,7 @@ package io.walnut.chaos.cluster;
 import io.walnut.chaos.cluster.store.StoreProxy;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
+import io.walnut.node.Node;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -127,7 +128,9 @@ public final class TieredCluster implements Cluster, ArchiveStore {
 
     @Override
     public Map<String, Long> objects() throws IOException {
-        return server.objects();
+        Map<String, Long> packs = new HashMap<>(server.objects());
+        packs.keySet().removeIf(name -> name.contains("lineage/"));
+        return packs;
     }
 
     @Override

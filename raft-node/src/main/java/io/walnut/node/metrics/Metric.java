@@ -71,6 +71,7 @@ public enum Metric {
     WALNUT_ALARMS_FUTURE_TIME(ALARMS, GAUGE, "Members with the alarm future-time."),
     WALNUT_ALARMS_ARCHIVE(ALARMS, GAUGE, "Members with the alarm archive."),
     WALNUT_ALARMS_ARCHIVE_DAMAGE(ALARMS, GAUGE, "Members with the alarm archive-damage."),
+    WALNUT_ALARMS_ARCHIVE_SHARED(ALARMS, GAUGE, "Members with the alarm archive-shared."),
     WALNUT_ALARMS_HEAP(ALARMS, GAUGE, "Members with the alarm heap."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),

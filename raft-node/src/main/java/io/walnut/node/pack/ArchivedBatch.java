@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param location with the stored time of the append; packs do not keep the slot
  * @param crc32c the checksum of the writer
- * @param bytes null if the batch was lost on every member before it was archived, and an operator has accepted that
+ * @param bytes null if the batch is lost, and an operator has accepted that. If it was lost in the archive, its LSN is 0
  */
 public record ArchivedBatch(
         BatchLocation location, int crc32c, @Nullable ByteBuffer bytes) {

@@ -6,7 +6,9 @@ import java.io.IOException;
 public final class AcceptedLossException extends IOException {
     private static final long serialVersionUID = 1L;
 
+    /** @param index 0 for records that were lost after they had been archived */
     public AcceptedLossException(long index) {
-        super("entry " + index + " is lost on every member, and an operator has accepted the loss");
+        super((index == 0 ? "the records are lost in the archive" : "entry " + index + " is lost on every member")
+                + ", and an operator has accepted the loss");
     }
 }

@@ -222,6 +222,13 @@ public final class ArchiveReader implements AutoCloseable {
                 .findFirst();
     }
 
+    /** Returns the packs of the last reads that have failed, and have not succeeded since. */
+    public List<Pack> failedPacks() {
+        return allCaches().stream()
+                .flatMap(cache -> cache.failedPack().stream())
+                .toList();
+    }
+
     /** Returns the number of bytes that this reader has downloaded. */
     public long fetchedBytes() {
         return allCaches().stream().mapToLong(cache -> cache.fetchedBytes.sum()).sum();

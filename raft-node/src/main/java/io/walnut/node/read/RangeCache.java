@@ -328,6 +328,10 @@ final class RangeCache implements AutoCloseable {
         return new ArchiveUnavailableException("cannot read " + range.pack.name() + ": " + why, failure);
     }
 
+    synchronized Optional<Pack> failedPack() {
+        return Optional.ofNullable(lastFailed).map(fetch -> fetch.range.pack);
+    }
+
     /** Returns the last failure, until its range has been read or is no longer needed. Repeats that request once in each pause. */
     synchronized Optional<IOException> recheck(Predicate<Pack> needed, Duration pause) {
         Fetch failed = lastFailed;

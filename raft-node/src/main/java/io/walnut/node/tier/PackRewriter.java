@@ -4,6 +4,7 @@ import io.walnut.node.config.TierConfig;
 import io.walnut.node.pack.ArchiveBlock;
 import io.walnut.node.pack.ExtentWriter;
 import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.archive.Pack;
@@ -21,13 +22,18 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.SequencedSet;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Copies the live extents of old packs into a new one, so that the old ones become unused. It does so for packs with removed records,
  * for damaged ones, and for those of another cluster, which could delete them. For one thread.
  */
 final class PackRewriter {
+    private static final Logger LOG = LoggerFactory.getLogger(PackRewriter.class);
+
     /** A pack that is mostly dead waits for one delete delay, because retention may remove the rest. Any other waits for this many. */
     private static final int DELAYS_IF_MOSTLY_LIVE = 7;
 
@@ -78,6 +84,36 @@ final class PackRewriter {
             throw e;
         }
         return !due.isEmpty();
+    }
+
+    /** Copies the extents of a damaged pack without what is lost. Leaves out any extent that has lost more than was accepted. */
+    void acceptLoss(TierMember.Round round, Pack pack, Predicate<PackSalvage.Loss> accepted) throws IOException {
+        var salvage = new PackSalvage(store, pack);
+        List<ExtentWriter> copies = new ArrayList<>();
+        for (Extent extent : member.index().archive().extentsIn(Set.of(pack.id()))) {
+            LogIndex.Span log = member.index().span(extent.logId(), 0, 0).orElse(null);
+            if (log == null
+                    || log.log().startOffset() >= extent.toOffset()
+                    || copies.size() == publisher.maxExtents()) {
+                continue;
+            }
+            long from = Math.max(log.log().startOffset(), extent.fromOffset());
+            List<PackSalvage.Part> parts = salvage.read(extent);
+            List<PackSalvage.Loss> losses = PackSalvage.losses(extent.logId(), parts, from);
+            if (losses.stream().allMatch(accepted)) {
+                losses.forEach(loss -> LOG.warn(
+                        "archive: log={} from={} to={}: an operator gives up these offsets of {}",
+                        log.log().name(),
+                        loss.fromOffset(),
+                        loss.toOffset(),
+                        pack.name()));
+                copies.add(new ExtentWriter(extent.logId(), from, config.blockBytes()));
+                PackSalvage.copy(parts, log.compaction().removed(), copies.getLast());
+            }
+        }
+        if (!copies.isEmpty()) {
+            publisher.publishAfterLoss(round, copies);
+        }
     }
 
     private void search(ArchiveIndex index, TierMember.Round round) {

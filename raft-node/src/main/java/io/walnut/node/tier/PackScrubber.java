@@ -3,11 +3,13 @@ package io.walnut.node.tier;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Supplier;
 
 /**
@@ -37,33 +39,36 @@ final class PackScrubber {
     /** @param nowMs of a monotonic clock that starts at 0 */
     void step(long nowMs, boolean leads) throws IOException {
         Pack newest = index.get().newestNeededPack().orElse(null);
-        problems.damagedPacks().stream().filter(pack -> !isNeeded(pack)).forEach(problems::noLongerDamaged);
+        // After a restart, the state may not have reached a pack yet.
+        problems.findings().keySet().stream()
+                .filter(pack -> pack.id().compareTo(index.get().barred()) <= 0 && !isNeeded(pack))
+                .forEach(problems::noLongerDamaged);
         if (newest == null) {
             return;
         }
         if (nowMs >= nextProbeMs) {
-            boolean _ = check(newest, false);
+            probe(newest);
             recheck();
             nextProbeMs = nowMs + PROBE_INTERVALS * config.interval().toMillis();
         }
+        problems.takeSuspect(this::isNeeded).ifPresent(this::check);
         if (leads && config.scrubRate() > 0 && nowMs >= nextPackMs) {
             scrub(nowMs);
         }
     }
 
     /** Stops at the first pack that is still damaged, which bounds the downloads while damage persists. */
-    private void recheck() throws IOException {
-        List<Pack> damaged = new ArrayList<>(problems.damagedPacks());
+    private void recheck() {
+        List<Pack> damaged = new ArrayList<>(problems.findings().keySet());
         Collections.shuffle(damaged);
         for (Pack pack : damaged) {
-            if (!check(pack, true)) {
+            if (!verify(pack)) {
                 return;
             }
-            problems.noLongerDamaged(pack);
         }
     }
 
-    private void scrub(long nowMs) throws IOException {
+    private void scrub(long nowMs) {
         if (pass.isEmpty() && nowMs >= nextPassMs) {
             nextPassMs = nowMs + config.scrubInterval().toMillis();
             pass.addAll(index.get().neededPacks());
@@ -73,28 +78,58 @@ final class PackScrubber {
             Pack pack = pass.removeLast();
             if (isNeeded(pack)) {
                 nextPackMs = nowMs + 1_000L * pack.bytes() / config.scrubRate();
-                boolean _ = check(pack, true);
+                check(pack);
             }
         }
     }
 
-    /** Returns false if the pack is damaged. */
-    private boolean check(Pack pack, boolean whole) throws IOException {
+    private void check(Pack pack) {
+        if (!verify(pack) && !problems.damagedPacks().contains(pack)) {
+            nextProbeMs = 0; // the probe tells an outage from a pack that the store refuses
+        }
+    }
+
+    /** Throws during an outage, so that the scrub does not go on to report one pack after the other. */
+    void probe(Pack pack) throws IOException {
         try {
-            if (whole) {
-                store.verify(pack);
-            } else {
-                store.probe(pack);
-            }
-            return true;
+            store.probe(pack);
         } catch (IOException e) {
             if (!ArchiveUnavailableException.isDamage(e)) {
                 throw e;
             }
+            problems.suspect(pack);
+        }
+    }
+
+    /** Reads a whole pack, and updates the finding about it. Returns false if it is needed, and damaged or unreadable. For any thread. */
+    boolean verify(Pack pack) {
+        try {
             if (isNeeded(pack)) {
-                problems.damaged(pack, e);
+                store.verify(pack);
+                problems.noLongerDamaged(pack);
             }
-            return false;
+            return true;
+        } catch (IOException e) {
+            if (isNeeded(pack) && !Thread.currentThread().isInterrupted()) {
+                problems.failed(pack, e);
+                if (ArchiveUnavailableException.isDamage(e)) {
+                    examine(pack);
+                }
+            }
+            return !isNeeded(pack);
+        }
+    }
+
+    private void examine(Pack pack) {
+        var salvage = new PackSalvage(store, pack);
+        List<PackSalvage.Loss> losses = new ArrayList<>();
+        try {
+            for (Extent extent : index.get().extentsIn(Set.of(pack.id()))) {
+                losses.addAll(PackSalvage.losses(extent.logId(), salvage.read(extent), 0));
+            }
+            problems.examined(pack, losses);
+        } catch (IOException e) {
+            problems.suspect(pack);
         }
     }
 

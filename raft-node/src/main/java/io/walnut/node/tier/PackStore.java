@@ -28,9 +28,13 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The requests that background work sends to the store. They bypass the readers' cache. Thread-safe. */
 final class PackStore implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(PackStore.class);
+    private static final int MAX_PROBES = 16;
     private static final int VERIFY_BYTES = 4 << 20;
     private static final int PARALLEL_READS = 8;
     private static final String MEMBERS = "members/";
@@ -52,6 +56,10 @@ final class PackStore implements AutoCloseable {
     void put(Pack pack, ByteBuffer content) throws IOException {
         try (Closeable _ = request()) {
             store.requireExists(); // or a volume that is not mounted would leave the only copy on this machine
+            if (store.lastModified(pack.name()).isPresent()) {
+                throw new IOException(
+                        pack.name() + " exists already; check that no copy of this cluster uses " + store);
+            }
             store.put(pack.name(), content);
             uploadedBytes.add(pack.bytes());
         }
@@ -86,10 +94,12 @@ final class PackStore implements AutoCloseable {
     }
 
     /**
-     * Throws unless one of these packs can be read. With a wrong location, an empty mount point or a wrong key file, a new pack would
+     * Throws unless one of the newest packs can be read. With a wrong location, an empty mount point or a wrong key file, a new pack would
      * become unreadable as soon as the mistake is corrected.
      */
-    void requireOneOf(List<Pack> packs) throws IOException {
+    void requireRecentPack(ArchiveIndex index) throws IOException {
+        List<Pack> packs =
+                index.neededPacks().reversed().stream().limit(MAX_PROBES).toList();
         IOException first = null;
         boolean hasFailed = false;
         for (Pack pack : packs) {
@@ -110,13 +120,13 @@ final class PackStore implements AutoCloseable {
         if (first != null) {
             throw new IOException(
                     store + " lacks the earlier packs (" + first.getMessage()
-                            + "); check tier.location, and that its volume is mounted. If they are lost, trim the logs past them");
+                            + "); check tier.location, and that its volume is mounted. If they are lost, see 'walnut cluster damage'");
         }
     }
 
-    Optional<Instant> lastModified(String history, String fileName) throws IOException {
+    Optional<Instant> lastModified(String name) throws IOException {
         try (Closeable _ = request()) {
-            return store.lastModified(Pack.prefix(history) + fileName);
+            return store.lastModified(name);
         }
     }
 
@@ -171,14 +181,15 @@ final class PackStore implements AutoCloseable {
             return Optional.of(ExtentTable.blocks(extent, get(pack, extent.position(), extent.length()), startOffset));
         } catch (IOException e) {
             if (!ArchiveUnavailableException.isDamage(e)) {
+                problems.suspect(pack);
                 throw new UncheckedIOException(e);
             }
-            problems.damaged(pack, e);
+            problems.failed(pack, e);
             return Optional.empty();
         }
     }
 
-    private ByteBuffer get(Pack pack, int position, int length) throws IOException {
+    ByteBuffer get(Pack pack, int position, int length) throws IOException {
         try (Closeable _ = request()) {
             byte[] bytes = store.get(pack.name(), position, length);
             if (bytes.length != length) {
@@ -189,9 +200,8 @@ final class PackStore implements AutoCloseable {
         }
     }
 
-    /** Passes on the file names of the objects that a cluster owns. */
-    void list(String history, Consumer<String> fileNames) throws IOException {
-        String prefix = Pack.prefix(history);
+    /** Passes on the file names of the objects in a folder, whose name ends with a slash. */
+    void list(String prefix, Consumer<String> fileNames) throws IOException {
         try (Closeable _ = request()) {
             store.list(prefix.substring(0, prefix.length() - 1), name -> {
                 waitingSinceNanos.replace(Thread.currentThread(), System.nanoTime());
@@ -200,9 +210,26 @@ final class PackStore implements AutoCloseable {
         }
     }
 
-    void delete(String history, String fileName) throws IOException {
+    /** @param reason why nothing needs the pack, for the log */
+    void delete(String name, String reason) throws IOException {
         try (Closeable _ = request()) {
-            store.delete(Pack.prefix(history) + fileName);
+            LOG.info("archive: deleting {}, because {}", name, reason);
+            store.delete(name);
+        }
+    }
+
+    /** Writes an object of the {@link Lineage}. */
+    void putEmpty(String name) throws IOException {
+        try (Closeable _ = request()) {
+            store.requireExists();
+            store.put(name, new byte[0]);
+        }
+    }
+
+    void deleteEmpty(String name) throws IOException {
+        try (Closeable _ = request()) {
+            LOG.debug("archive: deleting {}, because newer objects replace it", name);
+            store.delete(name);
         }
     }
 

@@ -6,10 +6,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Gives each of the leader's tasks its turn. A task that fails pauses for longer each time, and does not stop the others. For one thread. */
+/** Gives each of the leader's tasks its turn. A task that fails pauses for longer each time, and does not stop the others. For one thread at a time. */
 final class TierLeader {
     private static final Logger LOG = LoggerFactory.getLogger(TierLeader.class);
     private static final String READ_LOCAL = "read local records";
@@ -17,6 +19,12 @@ final class TierLeader {
 
     /** While the archiver has a backlog, the other tasks get only one round in this many. */
     private static final int BUSY_ROUNDS = 4;
+
+    /** Held for each use, so that an operator's request can take its turn between two rounds. */
+    final Lock turn = new ReentrantLock(true);
+
+    final PackSweeper sweeper;
+    final PackRewriter rewriter;
 
     private final TierProblems problems;
     private final Duration interval;
@@ -36,14 +44,18 @@ final class TierLeader {
             TierProblems problems,
             TierConfig config,
             int entryBytes) {
-        var publisher = new PackPublisher(member, store, entryBytes);
+        var lineages = new LineageWriter(member, store, problems, config);
+        var publisher = new PackPublisher(member, store, lineages, entryBytes);
+        this.sweeper = new PackSweeper(member, store, lineages, problems, config);
+        this.rewriter = new PackRewriter(member, store, publisher, problems, config);
         this.problems = problems;
         this.interval = config.interval();
         this.archiver = new Archiver(member, store, publisher, config);
         this.archiving = new Task("archive records", archiver::step);
         this.others = List.of(
-                new Task("delete unused packs", new PackSweeper(member, store, publisher, config)::step),
-                new Task("rewrite packs", new PackRewriter(member, store, publisher, problems, config)::step),
+                new Task("write the lineage", lineages::step),
+                new Task("delete unused packs", sweeper::step),
+                new Task("rewrite packs", rewriter::step),
                 new Task("apply retention", new ArchiveRetention(member, reader, config)::step));
     }
 
@@ -61,6 +73,7 @@ final class TierLeader {
 
     /** Withdraws the problems that only a leader has. */
     void resign() {
+        sweeper.resign();
         problems.ended(READ_LOCAL);
         problems.ended(archiving.action);
         others.forEach(task -> problems.ended(task.action));

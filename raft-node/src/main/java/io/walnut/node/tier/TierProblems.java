@@ -8,6 +8,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -19,7 +22,20 @@ final class TierProblems {
     private static final int MAX_DAMAGED = 1_000;
 
     private final Map<String, Exception> byAction = new ConcurrentHashMap<>();
-    private final Set<Pack> damaged = ConcurrentHashMap.newKeySet();
+    private final Map<Pack, Finding> findings = new ConcurrentHashMap<>();
+    private final Set<Pack> suspects = ConcurrentHashMap.newKeySet();
+
+    // The name of an object that a copy of this cluster has written, or empty. Only the leader's work changes them.
+    private volatile String foreignMark = "";
+    private volatile String foreignPack = "";
+
+    /**
+     * What is wrong with a pack.
+     *
+     * @param damaged false if the store only fails or refuses to deliver it
+     * @param losses null until its blocks have been examined
+     */
+    record Finding(boolean damaged, @Nullable List<PackSalvage.Loss> losses) {}
 
     /** @param action completes the message "cannot ..." */
     void failed(String action, Exception failure) {
@@ -34,6 +50,21 @@ final class TierProblems {
         }
     }
 
+    /** The problem lasts until {@link #noLongerDamaged}. */
+    synchronized void failed(Pack pack, IOException failure) {
+        boolean damaged = ArchiveUnavailableException.isDamage(failure);
+        Finding before = findings.get(pack);
+        if (before == null ? findings.size() < MAX_DAMAGED : damaged && !before.damaged) {
+            findings.put(pack, new Finding(damaged, null));
+            if (damaged) {
+                LOG.error("archive: {} is damaged or missing: {}", pack.name(), failure.getMessage());
+                suspect(pack);
+            } else {
+                LOG.warn("archive: cannot read {}; trying again: {}", pack.name(), failure.getMessage());
+            }
+        }
+    }
+
     void ended(String action) {
         if (byAction.remove(action) != null) {
             LOG.info("archive: no longer fails to {}", action);
@@ -44,27 +75,72 @@ final class TierProblems {
         failure.ifPresentOrElse(cause -> failed(action, cause), () -> ended(action));
     }
 
-    void damaged(Pack pack, IOException failure) {
-        if (damaged.size() < MAX_DAMAGED && damaged.add(pack)) {
-            LOG.error("archive: {} is damaged or missing: {}", pack.name(), failure.getMessage());
-        }
+    void examined(Pack pack, List<PackSalvage.Loss> losses) {
+        findings.replace(pack, new Finding(true, losses));
+        suspects.remove(pack);
     }
 
     void noLongerDamaged(Pack pack) {
-        if (damaged.remove(pack)) {
+        if (findings.remove(pack) != null) {
             LOG.info("archive: {} is intact again, or no longer needed", pack.name());
         }
     }
 
+    /** Asks the scrubber to verify a pack soon, unless its losses are known. */
+    void suspect(Pack pack) {
+        Finding known = findings.get(pack);
+        if ((known == null || known.losses == null) && suspects.size() < MAX_DAMAGED) {
+            suspects.add(pack);
+        }
+    }
+
+    Optional<Pack> takeSuspect(Predicate<Pack> needed) {
+        suspects.removeIf(needed.negate());
+        return suspects.stream().findAny().filter(suspects::remove);
+    }
+
+    Map<Pack, Finding> findings() {
+        return Map.copyOf(findings);
+    }
+
     List<Pack> damagedPacks() {
-        return List.copyOf(damaged);
+        return findings.entrySet().stream()
+                .filter(found -> found.getValue().damaged)
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    void foreignMark(String name) {
+        logIfFirst(name);
+        foreignMark = name;
+    }
+
+    void foreignPack(String name) {
+        logIfFirst(name);
+        foreignPack = name;
+    }
+
+    private void logIfFirst(String name) {
+        if (!name.isEmpty() && sharing().isEmpty()) {
+            LOG.error(
+                    "archive: {} was written by another copy of this cluster's data directories; deleting no pack. See 'walnut cluster archive'",
+                    name);
+        }
+    }
+
+    /** Returns the name of an object that shows that a copy of this cluster uses its folder, or has used it. */
+    Optional<String> sharing() {
+        return Stream.of(foreignMark, foreignPack)
+                .filter(name -> !name.isEmpty())
+                .findFirst();
     }
 
     boolean isUnavailable() {
-        return !byAction.values().stream().allMatch(ArchiveUnavailableException::isDamage);
+        return !findings.values().stream().allMatch(Finding::damaged)
+                || !byAction.values().stream().allMatch(ArchiveUnavailableException::isDamage);
     }
 
     boolean hasDamage() {
-        return !damaged.isEmpty() || byAction.values().stream().anyMatch(ArchiveUnavailableException::isDamage);
+        return !damagedPacks().isEmpty() || byAction.values().stream().anyMatch(ArchiveUnavailableException::isDamage);
     }
 }

@@ -36,8 +36,11 @@ public final class TieredStorage implements AutoCloseable {
     private final Optional<PackStore> store;
     private final ArchiveReader reader;
     private final TierProblems problems = new TierProblems();
+    private final DamagedPacksFile damagedPacks;
     private final ScheduledThreadPoolExecutor threads = new ScheduledThreadPoolExecutor(
             0, Thread.ofPlatform().daemon().name("tier-", 1).factory());
+
+    private volatile Optional<ArchiveAdmin> admin = Optional.empty();
 
     /** Owned by the thread of the leader's work. */
     private Duration pause = Duration.ZERO;
@@ -45,6 +48,7 @@ public final class TieredStorage implements AutoCloseable {
     /** Opens the store, if one is configured, but sends no request. */
     public TieredStorage(NodeConfig config) throws IOException {
         this.config = config;
+this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
         this.objects = config.tierStore().isPresent()
                 ? Optional.of(ObjectStores.open(config.tierStore().get()))
                 : Optional.empty();
@@ -58,6 +62,11 @@ public final class TieredStorage implements AutoCloseable {
         return reader;
     }
 
+    /** Empty before {@link #start}, and on a node without a store. */
+    public Optional<ArchiveAdmin> admin() {
+        return admin;
+    }
+
     /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
     public AutoCloseable start(RaftGroupNode group, GroupLeader leader, NodeMetrics metrics) {
         var member = new GroupTierMember(group, leader, config);
@@ -69,6 +78,8 @@ public final class TieredStorage implements AutoCloseable {
                 .scheduleInOwnThread(threads, interval, () -> pause));
         store.ifPresent(packs -> {
             var scrubber = new PackScrubber(index, packs, problems, config.tier());
+            admin = work.map(tasks -> new ArchiveAdmin(member, problems, scrubber, tasks));
+            damagedPacks.load();
             if (member.usesDirectory()) {
                 new PeriodicTask("announce this member", () -> announce(group, packs))
                         .scheduleInOwnThread(threads, Duration.ZERO, () -> interval);
@@ -101,6 +112,7 @@ public final class TieredStorage implements AutoCloseable {
                 () -> store.map(packs -> packs.uploadedBytes.sum()).orElse(0L));
         metrics.counter(Metric.WALNUT_TIER_FETCHED_BYTES_TOTAL, reader::fetchedBytes);
         return () -> {
+            admin.ifPresent(ArchiveAdmin::close);
             threads.shutdownNow();
             boolean _ = threads.awaitTermination(
                     1, TimeUnit.SECONDS); // a hanging store must not keep the node from stopping
@@ -108,6 +120,15 @@ public final class TieredStorage implements AutoCloseable {
     }
 
     private void lead(GroupTierMember member, TierLeader work) {
+        work.turn.lock();
+        try {
+            runRound(member, work);
+        } finally {
+            work.turn.unlock();
+        }
+    }
+
+    private void runRound(GroupTierMember member, TierLeader work) {
         Duration interval = config.tier().interval();
         pause = interval;
         long startNanos = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
@@ -130,12 +151,14 @@ public final class TieredStorage implements AutoCloseable {
         }
     }
 
-    private interface StoreWork {
+    interface StoreWork {
         void run() throws IOException;
     }
 
     private void scrub(PackScrubber scrubber, long nowMs, boolean leads) {
+        reader.failedPacks().stream().filter(pack -> !problems.findings().containsKey(pack)).forEach(problems::suspect);
         attempt("check packs", () -> scrubber.step(nowMs, leads));
+        attempt("save the list of damaged packs", damagedPacks::saveIfChanged);
     }
 
     private void attempt(String action, StoreWork work) {
@@ -158,7 +181,7 @@ public final class TieredStorage implements AutoCloseable {
                 store.isPresent()
                         ? store.get().hanging(config.tier().readTimeout().multipliedBy(HANG_TIMEOUTS))
                         : missingLocation(member, index));
-        member.group().health().reportArchive(problems.isUnavailable(), problems.hasDamage());
+        member.group().health().reportArchive(problems.isUnavailable(), problems.hasDamage(), problems.sharing().isPresent());
     }
 
     private static Optional<IOException> missingLocation(GroupTierMember member, ArchiveIndex index) {

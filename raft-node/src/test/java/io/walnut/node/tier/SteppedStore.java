@@ -14,14 +14,18 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /** An object store in memory. A test can act before and after each request, and alter what it returns. */
 final class SteppedStore implements ObjectStore {
     final Map<String, byte[]> objects;
     final AtomicLong fetchedBytes = new AtomicLong();
-    final Map<String, Instant> modified = new ConcurrentHashMap<>();
+    private final Map<String, Instant> lineage; // kept apart from the objects that have content
+    private final LongSupplier nowMs;
     volatile String refused = "";
+    volatile boolean hooksLineage = true;
     volatile Hook hook = _ -> {};
     volatile UnaryOperator<byte[]> transfer = UnaryOperator.identity();
 
@@ -30,18 +34,28 @@ final class SteppedStore implements ObjectStore {
     }
 
     SteppedStore(Map<String, byte[]> objects) {
+        this(objects, new ConcurrentHashMap<>(), () -> 0);
+    }
+
+    SteppedStore(Map<String, byte[]> objects, Map<String, Instant> lineage, LongSupplier nowMs) {
         this.objects = objects;
+        this.lineage = lineage;
+        this.nowMs = nowMs;
     }
 
     @Override
     public void put(String name, ByteBuffer content) throws IOException {
-        hook.at("before put");
+        at(name, "before put");
         byte[] bytes = new byte[content.remaining()];
         content.duplicate().get(bytes);
-        assertThat(objects.put(name, transfer.apply(bytes)))
-                .as("an earlier object named " + name)
-                .isNull();
-        hook.at("after put");
+        if (name.startsWith("lineage/")) {
+            lineage.put(name, Instant.ofEpochMilli(nowMs.getAsLong()));
+        } else {
+            assertThat(objects.put(name, transfer.apply(bytes)))
+                    .as("an earlier object named " + name)
+                    .isNull();
+        }
+        at(name, "after put");
     }
 
     @Override
@@ -68,24 +82,31 @@ final class SteppedStore implements ObjectStore {
 
     @Override
     public void list(String folder, Consumer<String> names) throws IOException {
-        hook.at("before list");
-        List<String> found = objects.keySet().stream()
+        at(folder, "before list");
+        List<String> found = Stream.concat(objects.keySet().stream(), lineage.keySet().stream())
                 .filter(name -> name.startsWith(folder + "/"))
                 .toList();
-        hook.at("during list");
+        at(folder, "during list");
         found.forEach(name -> names.accept(name.substring(folder.length() + 1)));
     }
 
     @Override
     public Optional<Instant> lastModified(String name) throws IOException {
-        return Optional.ofNullable(modified.get(name));
+        return Optional.ofNullable(objects.containsKey(name) ? Instant.EPOCH : lineage.get(name));
     }
 
     @Override
     public void delete(String name) throws IOException {
-        hook.at("before delete");
+        at(name, "before delete");
         objects.remove(name);
-        hook.at("after delete");
+        lineage.remove(name);
+        at(name, "after delete");
+    }
+
+    private void at(String name, String point) throws IOException {
+        if (hooksLineage || !name.startsWith("lineage/")) {
+            hook.at(point);
+        }
     }
 
     static byte[] flipped(byte[] bytes) {

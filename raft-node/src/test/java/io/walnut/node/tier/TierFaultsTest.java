@@ -57,6 +57,8 @@ class TierFaultsTest {
             sim.append(entries, logs);
             injector.leader().archiveAll();
             sim.assertReadable();
+            // The same requests recur with each mark. A crashed leader must stay silent.
+            injector.first.store.hooksLineage = !injector.hit.isEmpty();
         }
         sim.apply(new Command.Delete("c", 0));
         sim.apply(new Command.Trim("a", 0, 9));
@@ -65,6 +67,7 @@ class TierFaultsTest {
         injector.faultAt = -1;
         injector.leader().settle();
         sim.assertSettled();
+        assertThat(injector.first.problems.sharing()).isEmpty();
         assertThat(injector.leader().problems.isUnavailable()).isFalse();
     }
 
@@ -101,6 +104,7 @@ class TierFaultsTest {
                 return;
             }
             hit = point;
+            first.store.hooksLineage = true;
             switch (kind) {
                 case FAILURE, CRASH -> throw new IOException("injected");
                 case WRONG_BYTES -> alterOnce(SteppedStore::flipped);

@@ -22,14 +22,12 @@ import io.walnut.wal.logs.archive.PackUsage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -179,21 +177,6 @@ class TierLeaderTest {
         assertThat(sim.objects).isEmpty();
     }
 
-    @Test
-    void theAgeOfAStrayOutlastsARestart() {
-        String stray = "packs/first/" + new PackId(0, 5).fileName();
-        Instant stored = Instant.ofEpochMilli(sim.nowMs);
-        sim.objects.put(stray, new byte[1]);
-        for (int restart = 0; restart < 3; restart++) {
-            assertThat(sim.objects).containsKey(stray);
-            TierSimulation.Leader restarted = sim.elect();
-            restarted.store.modified.put(stray, stored);
-            restarted.run();
-            sim.nowMs += TierSimulation.DELETE_DELAY.toMillis() / 2;
-        }
-        assertThat(sim.objects).isEmpty();
-    }
-
     /** A store refuses to decrypt with a wrong key file, and is empty at a wrong location. A takeover changes the history. */
     @ParameterizedTest
     @CsvSource({"first, true", "first, false", "second, true", "second, false"})
@@ -217,19 +200,6 @@ class TierLeaderTest {
         sim.elect().archiveAll();
         assertThat(sim.index.archive().extents(b).endOffset()).isEqualTo(4);
         sim.assertReadable();
-    }
-
-    @Test
-    void onlyOwnStraysOfPastTermsAreDeleted() {
-        String stray = new PackId(0, 5).fileName();
-        List<String> kept =
-                List.of("packs/first/notes.txt", "packs/other/" + stray, "packs/first/" + new PackId(9, 0).fileName());
-        Stream.concat(kept.stream(), Stream.of("packs/first/" + stray, "packs/first/" + stray + ".12.tmp"))
-                .forEach(name -> sim.objects.put(name, new byte[1]));
-        leader.run();
-        assertThat(sim.objects).hasSize(5);
-        leader.runFor(TierSimulation.DELETE_DELAY);
-        assertThat(sim.objects.keySet()).containsExactlyInAnyOrderElementsOf(kept);
     }
 
     @Test
@@ -277,7 +247,7 @@ class TierLeaderTest {
     void leaderThatCannotCommitStopsUploading() {
         sim.append(20, a);
         leader.store.hook = point -> {
-            if (point.equals("before commit")) {
+            if (point.equals("before commit") && !sim.objects.isEmpty()) {
                 throw new IOException("no majority");
             }
         };

@@ -14,6 +14,7 @@ import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
@@ -21,6 +22,7 @@ import io.walnut.wal.logs.archive.Pack;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -40,7 +42,8 @@ final class TierSimulation implements AutoCloseable {
     static final Duration DELETE_DELAY = Duration.ofSeconds(20);
     static final TierConfig SMALL = config(4096, 512);
 
-    final Map<String, byte[]> objects = new ConcurrentSkipListMap<>();
+    final Map<String, byte[]> objects;
+    final Map<String, Instant> lineage;
     final NavigableMap<Long, ByteBuffer> wal = new ConcurrentSkipListMap<>();
     final Set<Long> lostLsns = new HashSet<>();
     final LogIndex index = new LogIndex();
@@ -57,8 +60,27 @@ final class TierSimulation implements AutoCloseable {
     private long terms;
 
     TierSimulation(TierConfig config) {
+        this(config, StateVersion.latest());
+    }
+
+    TierSimulation(TierConfig config, int version) {
         this.config = config;
-        apply(new Command.Upgrade(StateVersion.latest()));
+        this.objects = new ConcurrentSkipListMap<>();
+        this.lineage = new ConcurrentSkipListMap<>();
+        apply(new Command.Upgrade(version));
+    }
+
+    /** Copies the data directories of a cluster. The copy uses the same store, and is closed with its source. */
+    TierSimulation(TierSimulation source) throws MalformedException {
+        this.config = source.config;
+        this.objects = source.objects;
+        this.lineage = source.lineage;
+        this.nowMs = source.nowMs;
+        this.terms = source.terms;
+        for (ByteBuffer command : source.commands) {
+            apply(Command.decode(command.duplicate()));
+        }
+        source.closers.add(this::close);
     }
 
     static TierConfig config(int packBytes, int blockBytes) {
@@ -194,20 +216,25 @@ final class TierSimulation implements AutoCloseable {
 
     /** Its commands are applied even after it has been deposed, as if it had been elected again without noticing. */
     final class Leader implements TierMember {
-        final SteppedStore store = new SteppedStore(objects);
+        final SteppedStore store = new SteppedStore(objects, lineage, () -> nowMs);
         final TierProblems problems = new TierProblems();
         final PackStore packs = new PackStore(store, problems);
         private final long term = ++terms;
-        private final TierLeader work = new TierLeader(
+        final PackScrubber scrubber = new PackScrubber(index::archive, packs, problems, config);
+        final TierLeader work = new TierLeader(
                 this, packs, reader(store, config.cacheBytes(), config.readTimeout()), problems, config, 1 << 20);
 
         Leader() {
             closers.add(packs::close);
         }
 
+        Round round() {
+            return new Round(history, term, nowMs);
+        }
+
         /** Works until it is idle, while the clock stands still. */
         void run() {
-            for (int steps = 0; work.run(new Round(history, term, nowMs)); steps++) {
+            for (int steps = 0; work.run(round()); steps++) {
                 assertThat(steps).isLessThan(1_000);
             }
         }
@@ -239,12 +266,14 @@ final class TierSimulation implements AutoCloseable {
 
         @Override
         public void commit(Command command) {
+            boolean onlyBars = command instanceof Command.SweepPacks sweep && sweep.delayMs() == Long.MAX_VALUE;
+            SteppedStore.Hook hook = onlyBars && !store.hooksLineage ? _ -> {} : store.hook;
             try {
-                store.hook.at("before commit");
+                hook.at("before commit");
                 if (apply(command) instanceof Result.Rejected rejected) {
                     throw new IOException(rejected.toString());
                 }
-                store.hook.at("after commit");
+                hook.at("after commit");
             } catch (IOException e) {
                 throw new CompletionException(e);
             }

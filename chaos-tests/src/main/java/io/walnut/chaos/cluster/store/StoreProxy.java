@@ -116,14 +116,17 @@ public final class StoreProxy implements AutoCloseable {
 
     private synchronized StoreRequest received(String node, StoreMessage message) {
         String target = message.target();
-        StoreStep step = switch (message.method()) {
-            case "PUT" -> StoreStep.UPLOAD;
-            case "DELETE" -> StoreStep.DELETE;
-            default ->
-                target.contains("list-type=")
-                        ? StoreStep.LIST
-                        : unverifiedByNode.remove(node, target) ? StoreStep.VERIFY : StoreStep.READ;
-        };
+        // Faults at uploads and deletions are meant for packs.
+        StoreStep step = target.contains("/lineage/")
+                ? StoreStep.LIST
+                : switch (message.method()) {
+                    case "PUT" -> StoreStep.UPLOAD;
+                    case "DELETE" -> StoreStep.DELETE;
+                    default ->
+                        target.contains("list-type=")
+                                ? StoreStep.LIST
+                                : unverifiedByNode.remove(node, target) ? StoreStep.VERIFY : StoreStep.READ;
+                };
         if (step == StoreStep.UPLOAD) {
             lastUploader = node;
             unverifiedByNode.put(node, target);

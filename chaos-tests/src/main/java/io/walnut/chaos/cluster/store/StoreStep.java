@@ -9,6 +9,7 @@ public enum StoreStep {
     VERIFY,
     /** Reads for a client, for a scrub, or to copy records into a new pack. */
     READ,
+    /** Lists objects, or changes the empty ones of the lineage. */
     LIST,
     DELETE;
 

@@ -50,7 +50,9 @@ public final class ClusterCommand implements Runnable {
                 .addSubcommand(new StorageCommand.Scrub(terminal))
                 .addSubcommand(new StorageCommand.Clean(terminal))
                 .addSubcommand(new StorageCommand.Damage(terminal))
-                .addSubcommand(new StorageCommand.AcceptLoss(terminal));
+                .addSubcommand(new StorageCommand.AcceptLoss(terminal))
+                .addSubcommand(new StorageCommand.Folders(terminal))
+                .addSubcommand(new StorageCommand.Claim(terminal));
     }
 
     @Override

@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code walnut cluster scrub}, {@code clean}, {@code damage} and {@code accept-loss}. */
+/** {@code walnut cluster scrub}, {@code clean}, {@code damage}, {@code accept-loss}, {@code archive} and {@code claim-archive}. */
 public abstract class StorageCommand implements Callable<Integer> {
     final Terminal terminal;
 
@@ -51,6 +51,10 @@ public abstract class StorageCommand implements Callable<Integer> {
             reports = run(new ClusterStorage(walnut, client.endpoints, waitLimit));
         }
         int code = ExitCode.OK;
+        if (needsLeader() && reports.values().stream().noneMatch(StorageReport::getLeader)) {
+            terminal.err().println("walnut: no leader has answered; see 'walnut cluster status'");
+            code = ExitCode.UNAVAILABLE;
+        }
         for (var member : reports.entrySet()) {
             if (!member.getValue().getFailure().isEmpty()) {
                 terminal.err()
@@ -59,7 +63,15 @@ public abstract class StorageCommand implements Callable<Integer> {
                 code = ExitCode.UNAVAILABLE;
             }
         }
-        return reports.values().stream().anyMatch(report -> report.getDamagedPlaces() > 0) ? ExitCode.DAMAGED : code;
+        return reports.values().stream().anyMatch(this::isBad) ? ExitCode.DAMAGED : code;
+    }
+
+    boolean needsLeader() {
+        return false;
+    }
+
+    boolean isBad(StorageReport report) {
+        return report.getDamagedPlaces() > 0;
     }
 
     /** Prints the rows of each member, with its id in the first column. */
@@ -87,7 +99,7 @@ public abstract class StorageCommand implements Callable<Integer> {
     Map<String, StorageReport> printPlaces(Map<String, StorageReport> reports) throws IOException {
         return print(
                 reports,
-                List.of("node", "state", "log", "from_offset", "to_offset", "from_index", "to_index"),
+                List.of("node", "state", "log", "from_offset", "to_offset", "from_index", "to_index", "pack"),
                 report -> report.getPlacesList().stream()
                         .map(place -> List.of(
                                 place.getLost() ? "lost" : "damaged",
@@ -95,7 +107,8 @@ public abstract class StorageCommand implements Callable<Integer> {
                                 place.getFromOffset(),
                                 place.getToOffset(),
                                 place.getFromIndex(),
-                                place.getToIndex())));
+                                place.getToIndex(),
+                                place.getPack())));
     }
 
     /** {@code walnut cluster scrub}. */
@@ -104,9 +117,12 @@ public abstract class StorageCommand implements Callable<Integer> {
             mixinStandardHelpOptions = true,
             description = {
                 "Have each member verify its files now, and repair them from the others.",
-                "Exit code 7: damage remains; see 'walnut cluster damage'."
+                "The leader also downloads and verifies all archived records. Exit code 7: damage remains; see 'walnut cluster damage'."
             })
     public static final class Scrub extends StorageCommand {
+        @Option(names = "--local", description = "Leave out archived records.")
+        boolean local;
+
         public Scrub(Terminal terminal) {
             super(terminal);
         }
@@ -114,7 +130,7 @@ public abstract class StorageCommand implements Callable<Integer> {
         @Override
         Map<String, StorageReport> run(ClusterStorage cluster) throws IOException, InterruptedException {
             return print(
-                    cluster.scrub(),
+                    local ? cluster.scrub() : cluster.scrubWithArchive(),
                     List.of("node", "scrubbed_bytes", "repaired_entries", "damaged_places"),
                     report -> Stream.of(List.of(
                             report.getScrubbedBytes(), report.getRepairedEntries(), report.getDamagedPlaces())));
@@ -177,10 +193,14 @@ public abstract class StorageCommand implements Callable<Integer> {
 
         @Override
         Map<String, StorageReport> run(ClusterStorage cluster) throws IOException, InterruptedException {
-            Map<String, StorageReport> reports = printPlaces(cluster.reports());
+            Map<String, StorageReport> reports = printPlaces(cluster.verifyReportedPacks());
             List<DamagedPlace> lost = reports.values().stream()
                     .flatMap(report -> report.getPlacesList().stream())
                     .filter(DamagedPlace::getLost)
+                    // One member may have a wrong location or key, and a standby may have a store of its own.
+                    .filter(place -> place.getPack().isEmpty()
+                            || reports.values().stream()
+                                    .allMatch(report -> report.getPlacesList().contains(place)))
                     .distinct()
                     .toList();
             if (lost.isEmpty() || !yes) {
@@ -199,6 +219,86 @@ public abstract class StorageCommand implements Callable<Integer> {
                                                     && report.getFailure().isEmpty())
                                     ? "walnut: the loss is accepted"
                                     : "walnut: damage remains; see docs/operate/storage.md, \"Lost records\"");
+            return after;
+        }
+    }
+
+    /** {@code walnut cluster archive}. */
+    @Command(
+            name = "archive",
+            mixinStandardHelpOptions = true,
+            description = {
+                "List the folders at tier.location that this cluster needs.",
+                "It needs no folder that is not listed. Exit code 7: a copy of the cluster has written to its folder."
+            })
+    public static class Folders extends StorageCommand {
+        public Folders(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        boolean needsLeader() {
+            return true;
+        }
+
+        @Override
+        boolean isBad(StorageReport report) {
+            return !report.getForeignObject().isEmpty();
+        }
+
+        @Override
+        Map<String, StorageReport> run(ClusterStorage cluster) throws IOException, InterruptedException {
+            Map<String, StorageReport> reports = cluster.folders();
+            reports.values().stream()
+                    .filter(this::isBad)
+                    .forEach(
+                            report -> terminal.err()
+                                    .println(
+                                            Printable.of(
+                                                    "walnut: another copy of this cluster has written "
+                                                            + report.getForeignObject()
+                                                            + ", so no pack is deleted; see docs/operate/runbooks.md, \"WalnutAlarmArchiveShared\"")));
+            return print(
+                    reports,
+                    List.of("node", "folder", "owner", "needed_packs", "needed_bytes"),
+                    report -> report.getFoldersList().stream()
+                            .map(folder -> List.of(
+                                    folder.getName(),
+                                    folder.getOwn() ? "own" : "inherited",
+                                    folder.getPacks(),
+                                    folder.getBytes())));
+        }
+    }
+
+    /** {@code walnut cluster claim-archive}. */
+    @Command(
+            name = "claim-archive",
+            description = {
+                "Give up all other copies of this cluster's data directories, and delete packs again.",
+                "After tier.delete-delay, the packs that only those copies need are deleted. Without --yes, nothing is changed."
+            })
+    public static final class Claim extends Folders {
+        @Option(names = "--yes", description = "The other copies will never be started again.")
+        boolean yes;
+
+        public Claim(Terminal terminal) {
+            super(terminal);
+        }
+
+        @Override
+        Map<String, StorageReport> run(ClusterStorage cluster) throws IOException, InterruptedException {
+            Map<String, StorageReport> reports = super.run(cluster);
+            if (!yes) {
+                terminal.err().println("walnut: nothing was changed; repeat with --yes to give up the other copies");
+                return reports;
+            }
+            Map<String, StorageReport> after = cluster.claimArchive();
+            if (after.values().stream()
+                    .anyMatch(
+                            report -> report.getLeader() && report.getFailure().isEmpty() && !isBad(report))) {
+                terminal.err()
+                        .println("walnut: the other copies are given up; deletions resume after tier.delete-delay");
+            }
             return after;
         }
     }

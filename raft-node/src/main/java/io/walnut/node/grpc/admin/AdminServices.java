@@ -10,6 +10,7 @@ import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.service.ImportOperations;
 import io.walnut.node.service.group.UpgradeFinalizer;
 import io.walnut.node.support.NodeReport;
+import io.walnut.node.tier.ArchiveAdmin;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,7 @@ public record AdminServices(
         NodeConfig config,
         ImportOperations imports,
         UpgradeFinalizer finalizer,
+        Optional<ArchiveAdmin> archive,
         @Nullable ObjectStore tierStore)
         implements GrpcServer.Cluster {
     @Override
@@ -35,7 +37,7 @@ public record AdminServices(
                 new SnapshotService(group, tierStore, config, errors),
                 new HashService(group, errors),
                 new MemberService(group, errors),
-                new StorageService(group, errors),
+                new StorageService(group, archive, errors),
                 new UpgradeService(finalizer, errors),
                 new SupportService(new NodeReport(config, metrics), errors));
     }

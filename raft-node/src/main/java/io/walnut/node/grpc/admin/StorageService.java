@@ -5,6 +5,7 @@ import io.walnut.node.grpc.GrpcErrors;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.repair.StorageMaintenance;
 import io.walnut.node.service.ServiceException;
+import io.walnut.node.tier.ArchiveAdmin;
 import io.walnut.protocol.admin.v1.AcceptLossRequest;
 import io.walnut.protocol.admin.v1.DamagedPlace;
 import io.walnut.protocol.admin.v1.StorageReport;
@@ -12,13 +13,17 @@ import io.walnut.protocol.admin.v1.StorageRequest;
 import io.walnut.protocol.admin.v1.StorageServiceGrpc;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
 
-/** Scrubs and cleans this node's files, and reports their damage. */
+/** Scrubs and cleans this node's files, and reports their damage and that of the archive. */
 final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
     private final RaftGroupNode group;
+    private final Optional<ArchiveAdmin> archive;
     private final GrpcErrors errors;
 
-    StorageService(RaftGroupNode group, GrpcErrors errors) {
+    StorageService(RaftGroupNode group, Optional<ArchiveAdmin> archive, GrpcErrors errors) {
+        this.archive = archive;
         this.group = group;
         this.errors = errors;
     }
@@ -36,13 +41,41 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
                         .setToOffset(place.toOffset())
                         .setLost(place.lost());
             }
+            archive.ifPresent(admin -> addArchive(admin, request, report));
             return report.build();
         });
     }
 
+    private static void addArchive(ArchiveAdmin admin, StorageRequest request, StorageReport.Builder report) {
+        for (ArchiveAdmin.Place place : admin.places()) {
+            report.setDamagedPlaces(report.getDamagedPlaces() + 1)
+                    .addPlacesBuilder()
+                    .setPack(place.pack())
+                    .setLog(place.log())
+                    .setFromOffset(place.fromOffset())
+                    .setToOffset(place.toOffset())
+                    .setLost(place.lost());
+        }
+        admin.sharing().ifPresent(report::setForeignObject);
+        if (request.getArchive()) {
+            for (ArchiveAdmin.Folder folder : admin.folders()) {
+                report.addFoldersBuilder()
+                        .setName(folder.name())
+                        .setOwn(folder.own())
+                        .setPacks(folder.packs())
+                        .setBytes(folder.bytes());
+            }
+        }
+    }
+
     @Override
     public void scrub(StorageRequest request, StreamObserver<StorageReport> client) {
-        errors.answer(client, () -> begin(group.storage()::scrub));
+        errors.answer(
+                client,
+                () -> begin(() -> {
+                    group.storage().scrub();
+                    archive.filter(_ -> request.getArchive()).ifPresent(ArchiveAdmin::scrub);
+                }));
     }
 
     @Override
@@ -56,29 +89,56 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
             var entries = new OffsetRanges.Builder();
             try {
                 request.getPlacesList().stream()
+                        .filter(place -> place.getPack().isEmpty())
                         .sorted(Comparator.comparingLong(DamagedPlace::getFromIndex))
                         .forEach(place -> entries.add(place.getFromIndex(), place.getToIndex()));
             } catch (IllegalArgumentException e) {
                 throw ServiceException.invalid(e.getMessage() + "; expected the places of a report");
             }
-            return begin(() -> group.storage().acceptLoss(entries.build()));
+            return begin(() -> {
+                group.storage().acceptLoss(entries.build());
+                archive.ifPresent(admin -> admin.acceptLoss(archived(request)));
+            });
         });
+    }
+
+    @Override
+    public void verifyPacks(AcceptLossRequest request, StreamObserver<StorageReport> client) {
+        errors.answer(client, () -> begin(() -> archive.ifPresent(admin -> admin.verify(archived(request)))));
+    }
+
+    @Override
+    public void claimArchive(StorageRequest request, StreamObserver<StorageReport> client) {
+        errors.answer(client, () -> begin(() -> archive.ifPresent(ArchiveAdmin::claim)));
+    }
+
+    private static List<ArchiveAdmin.Place> archived(AcceptLossRequest request) {
+        return request.getPlacesList().stream()
+                .filter(place -> !place.getPack().isEmpty())
+                .map(place -> new ArchiveAdmin.Place(
+                        place.getPack(), place.getLog(), place.getFromOffset(), place.getToOffset(), place.getLost()))
+                .toList();
     }
 
     /** Returns the totals from before the work. */
     private StorageReport begin(Runnable work) {
         StorageReport before = report().setBusy(true).clearFailure().build();
+        archive.ifPresent(ArchiveAdmin::forgetFailure);
         work.run();
         return before;
     }
 
     private StorageReport.Builder report() {
         StorageMaintenance.Progress progress = group.storage().progress();
+        ArchiveAdmin.Progress packs =
+                archive.map(ArchiveAdmin::progress).orElse(new ArchiveAdmin.Progress(false, false, 0, ""));
         return StorageReport.newBuilder()
+                .setLeader(group.isReadyLeader())
                 .setRunId(progress.runId())
-                .setBusy(progress.busy())
-                .setFailure(progress.failure())
-                .setScrubbedBytes(progress.scrubbedBytes())
+                .setBusy(progress.busy() || packs.busy())
+                .setScrubbingArchive(packs.scrubbing())
+                .setFailure(packs.failure().isEmpty() ? progress.failure() : packs.failure())
+                .setScrubbedBytes(progress.scrubbedBytes() + packs.scrubbedBytes())
                 .setRepairedEntries(progress.repairedEntries())
                 .setFreedBytes(progress.freedBytes())
                 .setDamagedPlaces(group.storage().damagedPlaces());

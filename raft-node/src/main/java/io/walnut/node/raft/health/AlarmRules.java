@@ -87,7 +87,8 @@ public final class AlarmRules {
                                         & ~(Alarm.Kind.SECURITY.bit()
                                                 | Alarm.Kind.HEAP.bit()
                                                 | Alarm.Kind.ARCHIVE.bit()
-                                                | Alarm.Kind.ARCHIVE_DAMAGE.bit()))
+                                                | Alarm.Kind.ARCHIVE_DAMAGE.bit()
+                                                | Alarm.Kind.ARCHIVE_SHARED.bit()))
                                 == 0
                         && !other.health().slowSyncs()
                         && other.health().syncMicros() * TIMES_SLOWER <= slow.syncMicros())

@@ -83,8 +83,10 @@ public final class MemberHealth {
     }
 
     /** Sets what this member reports about the store of archived records. */
-    public void reportArchive(boolean unavailable, boolean damaged) {
-        archiveAlarms = (unavailable ? Alarm.Kind.ARCHIVE.bit() : 0) | (damaged ? Alarm.Kind.ARCHIVE_DAMAGE.bit() : 0);
+    public void reportArchive(boolean unavailable, boolean damaged, boolean shared) {
+        archiveAlarms = (unavailable ? Alarm.Kind.ARCHIVE.bit() : 0)
+                | (damaged ? Alarm.Kind.ARCHIVE_DAMAGE.bit() : 0)
+                | (shared ? Alarm.Kind.ARCHIVE_SHARED.bit() : 0);
     }
 
     /** Returns what this member adds to its answers to heartbeats. */

@@ -1,0 +1,60 @@
+package io.walnut.node;
+
+import static io.walnut.node.BackupTest.run;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.client.LogSettings;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.node.raft.vote.DurableFiles;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The commands for a damaged or shared archive, on three members. */
+@Tag("full")
+class ArchiveCommandsTest {
+    @Test
+    void lostPackIsReportedAndAcceptedAndACopyIsGivenUp(@TempDir Path directory) throws Exception {
+        Path tier = Files.createDirectory(directory.resolve("tier"));
+        var settings = Map.of(
+                "tier.location",
+                tier.toString(),
+                "tier.interval",
+                "20ms",
+                "tier.max-delay",
+                "50ms",
+                "wal.segment-size",
+                "16MiB");
+        try (Members members = new Members(3);
+                Walnut walnut = Walnut.connect(members.endpoints())) {
+            for (int n = 1; n <= 3; n++) {
+                members.start(n, members.config(n, "test", directory.resolve("n" + n), settings));
+            }
+            members.awaitReady();
+            String endpoints = "--endpoints=" + members.endpoints();
+            walnut.createLog("orders", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
+            walnut.append("orders", Record.of(new byte[10]));
+            Members.await("the log is archived", () -> walnut.details("orders").archivedEndOffset() == 1);
+            String history = tier.resolve("packs").toFile().list()[0];
+            assertThat(run(0, "cluster", "archive", endpoints)).contains("packs/" + history + "/", "own");
+
+            DurableFiles.deleteTree(tier.resolve("packs"));
+            Files.createFile(tier.resolve("lineage", history, "0000000000000099-0000000000000001.mark"));
+            run(7, "cluster", "scrub", endpoints);
+            assertThat(run(7, "cluster", "damage", endpoints)).contains("lost", "orders", ".pack");
+            run(7, "cluster", "claim-archive", "--yes", endpoints); // refused while a needed pack is missing
+            run(0, "cluster", "accept-loss", "--yes", endpoints);
+            run(0, "cluster", "hash", endpoints);
+            run(0, "backup", "create", directory.resolve("backups"), endpoints);
+
+            run(7, "cluster", "claim-archive", endpoints);
+            run(0, "cluster", "claim-archive", "--yes", endpoints);
+            run(0, "cluster", "archive", endpoints);
+        }
+    }
+}

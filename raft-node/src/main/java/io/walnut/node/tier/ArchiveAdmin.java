@@ -1,0 +1,240 @@
+package io.walnut.node.tier;
+
+import com.google.common.util.concurrent.Uninterruptibles;
+import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
+import io.walnut.wal.logs.archive.PackUsage;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** What an operator can ask of a member about the archive. Long work runs in the background, in the order of the requests. Thread-safe. */
+public final class ArchiveAdmin implements AutoCloseable {
+    private static final int MAX_PLACES = 1_000;
+    private static final int MAX_REQUESTS = 16;
+    private static final Duration TURN_TIMEOUT = Duration.ofMinutes(30);
+
+    private final GroupTierMember member;
+    private final TierProblems problems;
+    private final PackScrubber scrubber;
+    private final TierLeader leader;
+    private final ExecutorService requests = Executors.newSingleThreadExecutor(
+            Thread.ofPlatform().daemon().name("tier-admin").factory());
+
+    /** Separate, because a scrub can take days. */
+    private final ExecutorService scrubs = Executors.newSingleThreadExecutor(
+            Thread.ofPlatform().daemon().name("tier-scrub").factory());
+
+    private final AtomicInteger pending = new AtomicInteger();
+    private final AtomicBoolean scrubbing = new AtomicBoolean();
+    private final LongAdder scrubbedBytes = new LongAdder();
+    private volatile String failure = "";
+
+    /**
+     * Records in a pack that this member cannot read. The end is exclusive.
+     *
+     * @param lost whether the store has answered, and lacks exactly these
+     */
+    public record Place(String pack, String log, long fromOffset, long toOffset, boolean lost) {}
+
+    /** A folder of the store, and how many of its packs this cluster needs. */
+    public record Folder(String name, boolean own, long packs, long bytes) {}
+
+    /** @param failure why the last work could not be done, or empty */
+    public record Progress(boolean busy, boolean scrubbing, long scrubbedBytes, String failure) {}
+
+    private interface LeaderWork {
+        void run(TierMember.Round round) throws IOException;
+    }
+
+    ArchiveAdmin(GroupTierMember member, TierProblems problems, PackScrubber scrubber, TierLeader leader) {
+        this.member = member;
+        this.problems = problems;
+        this.scrubber = scrubber;
+        this.leader = leader;
+    }
+
+    public Progress progress() {
+        return new Progress(pending.get() > 0, scrubbing.get(), scrubbedBytes.sum(), failure);
+    }
+
+    /** See {@link TierProblems#sharing}. Only the leader knows it. */
+    public Optional<String> sharing() {
+        return problems.sharing();
+    }
+
+    /** Returns this cluster's own folder, followed by those of other clusters in which it still needs packs. */
+    public List<Folder> folders() {
+        String own = member.group().membership().history();
+        Map<String, LongSummaryStatistics> sizes = new LinkedHashMap<>();
+        sizes.put(own, new LongSummaryStatistics());
+        index().neededPacks()
+                .forEach(pack -> sizes.computeIfAbsent(pack.history(), _ -> new LongSummaryStatistics())
+                        .accept(pack.bytes()));
+        List<Folder> folders = new ArrayList<>();
+        sizes.forEach((history, size) ->
+                folders.add(new Folder(Pack.prefix(history), history.equals(own), size.getCount(), size.getSum())));
+        return own.isEmpty() ? List.of() : folders;
+    }
+
+    /** Returns the first places, sorted by pack, log and offset. */
+    public List<Place> places() {
+        Map<PackId, Map.Entry<Pack, TierProblems.Finding>> findings = problems.findings().entrySet().stream()
+                .collect(Collectors.toMap(found -> found.getKey().id(), found -> found, (first, _) -> first));
+        return findings.isEmpty()
+                ? List.of()
+                : index().extentsIn(findings.keySet()).stream()
+                        .sorted(Comparator.comparing(Extent::pack))
+                        .flatMap(extent -> {
+                            var found = Objects.requireNonNull(findings.get(extent.pack()));
+                            return placesIn(
+                                    found.getKey(), extent, found.getValue().losses());
+                        })
+                        .limit(MAX_PLACES)
+                        .toList();
+    }
+
+    private Stream<Place> placesIn(Pack pack, Extent extent, @Nullable List<PackSalvage.Loss> losses) {
+        var whole = List.of(new PackSalvage.Loss(extent.logId(), extent.fromOffset(), extent.toOffset()));
+        return member.index().describe(extent.logId()).stream()
+                .flatMap(log -> Objects.requireNonNullElse(losses, whole).stream()
+                        .filter(loss -> loss.logId() == log.id()
+                                && loss.toOffset() > Math.max(log.startOffset(), extent.fromOffset())
+                                && loss.toOffset() <= extent.toOffset())
+                        .map(loss -> new Place(
+                                pack.name(),
+                                log.name(),
+                                Math.max(log.startOffset(), loss.fromOffset()),
+                                loss.toOffset(),
+                                losses != null)));
+    }
+
+    /** Verifies the packs with a finding, and at the leader all packs. */
+    public void scrub() {
+        if (scrubbing.compareAndSet(false, true)) {
+            scrubs.execute(() -> run(this::scrubAll, () -> scrubbing.set(false)));
+        }
+    }
+
+    private void scrubAll() throws IOException {
+        if (member.group().leader().isEmpty() && index().packCount() > 0) {
+            throw new IOException("there is no leader to verify the packs; try again, or use --local");
+        }
+        for (Pack pack : member.group().isReadyLeader()
+                ? index().neededPacks()
+                : problems.findings().keySet()) {
+            if (scrubs.isShutdown()) {
+                return;
+            }
+            if (!scrubber.verify(pack)) {
+                scrubber.probe(index().newestNeededPack().orElse(pack));
+            }
+            scrubbedBytes.add(pack.bytes());
+        }
+    }
+
+    /** Verifies the packs of these places. */
+    public void verify(List<Place> places) {
+        begin(() -> packsOf(places).forEach(scrubber::verify));
+    }
+
+    /** At the leader, gives up the records of these places that the store still lacks. */
+    public void acceptLoss(List<Place> places) {
+        begin(() -> {
+            for (Pack pack : packsOf(places)) {
+                ifLeading(round -> leader.rewriter.acceptLoss(round, pack, loss -> covers(places, pack, loss)));
+            }
+        });
+    }
+
+    private boolean covers(List<Place> places, Pack pack, PackSalvage.Loss loss) {
+        String log = member.index().describe(loss.logId()).map(LogInfo::name).orElse("");
+        return places.stream()
+                .anyMatch(place -> place.pack.equals(pack.name())
+                        && place.log.equals(log)
+                        && place.fromOffset <= loss.fromOffset()
+                        && place.toOffset >= loss.toOffset());
+    }
+
+    /** At the leader, gives up the copies of this cluster that have written to its folder. */
+    public void claim() {
+        begin(() -> ifLeading(leader.sweeper::claim));
+    }
+
+    private List<Pack> packsOf(List<Place> places) {
+        return places.stream()
+                .flatMap(place ->
+                        PackId.parse(place.pack.substring(place.pack.lastIndexOf('/') + 1))
+                                .flatMap(index()::pack)
+                                .stream())
+                .map(PackUsage::pack)
+                .distinct()
+                .toList();
+    }
+
+    private void ifLeading(LeaderWork work) throws IOException {
+        if (!Uninterruptibles.tryLockUninterruptibly(leader.turn, TURN_TIMEOUT)) {
+            throw new IOException("the leader's work on the archive hangs; see 'walnut alarm ls'");
+        }
+        try {
+            Optional<TierMember.Round> round = member.round();
+            if (round.isPresent()) {
+                work.run(round.get());
+            }
+        } finally {
+            leader.turn.unlock();
+        }
+    }
+
+    /** Call this before new work of any kind, whose report should not show an earlier failure. */
+    public void forgetFailure() {
+        failure = "";
+    }
+
+    private void begin(TieredStorage.StoreWork work) {
+        if (pending.get() >= MAX_REQUESTS) {
+            failure = MAX_REQUESTS + " earlier requests are waiting for the store; try again later";
+        } else {
+            pending.incrementAndGet();
+            requests.execute(() -> run(work, pending::decrementAndGet));
+        }
+    }
+
+    private void run(TieredStorage.StoreWork work, Runnable done) {
+        try {
+            work.run();
+        } catch (IOException | RuntimeException e) {
+            failure = "archive: " + e.getMessage();
+        } finally {
+            done.run();
+        }
+    }
+
+    private ArchiveIndex index() {
+        return member.index().archive();
+    }
+
+    @Override
+    public void close() {
+        requests.shutdownNow();
+        scrubs.shutdownNow();
+    }
+}

@@ -1,0 +1,160 @@
+package io.walnut.node.tier;
+
+import io.walnut.node.config.TierConfig;
+import io.walnut.wal.logs.Command;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.archive.PackId;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+
+/** Gives out pack ids, keeps this cluster's {@link Lineage} in the store up to date, and reports the marks of copies. For one thread. */
+final class LineageWriter {
+    static final int KEPT_LINKS = 256;
+
+    /** A listing is not atomic, and could miss both a new mark and the one that it replaces. */
+    private static final int KEPT_MARKS = 2;
+
+    private static final int MARKS_PER_DELETE_DELAY = 4;
+    private static final Duration LONGEST_PAUSE = Duration.ofMinutes(10);
+
+    private final TierMember member;
+    private final PackStore store;
+    private final TierProblems problems;
+    private final TierConfig config;
+    private final SecureRandom random = new SecureRandom();
+    private PackId lastId = PackId.NONE;
+    private PackId linkedTo = PackId.NONE;
+    private PackId marked = PackId.NONE;
+    private long advancedMs;
+
+    LineageWriter(TierMember member, PackStore store, TierProblems problems, TierConfig config) {
+        this.member = member;
+        this.store = store;
+        this.problems = problems;
+        this.config = config;
+    }
+
+    /** An idle cluster leaves marks too, because a copy must learn of it before the copy's delete delay ends. Returns false. */
+    boolean step(TierMember.Round round) throws IOException {
+        if (!marked.equals(barred()) || (member.index().archive().packCount() > 0 && isDue(round))) {
+            update(round);
+            PackId barred = barred();
+            deleteOldMarks(round);
+            marked = barred;
+        }
+        return false;
+    }
+
+    private boolean isDue(TierMember.Round round) {
+        return barred().term() != round.term()
+                || round.isAfter(advancedMs, LONGEST_PAUSE)
+                || round.isAfter(advancedMs, config.deleteDelay().dividedBy(MARKS_PER_DELETE_DELAY));
+    }
+
+    /** Returns an id that is above those of all earlier packs, and is never returned again. Call {@link #update} first. */
+    PackId nextId() {
+        lastId = new PackId(lastId.term(), lastId.number() + 1);
+        return lastId;
+    }
+
+    /** On return, this leader's run is committed, and the barred id has a mark. Bars all ids given out so far, if that is due. */
+    void update(TierMember.Round round) throws IOException {
+        Lineage lineage = read(round);
+        if (!mayContinueRun(round, lineage)) {
+            beginRun(round, lineage);
+        }
+        if (isDue(round) || !isInRun(barred())) {
+            bar(round, nextId());
+            advancedMs = round.nowMs();
+        }
+        PackId barred = barred();
+        requireCurrent(round);
+        if (!lineage.ownMarks().contains(barred)) {
+            store.putEmpty(Lineage.folder(round.history()) + Lineage.markName(barred));
+        }
+    }
+
+    /** Not a part of {@link #update}, because a store that refuses deletions must not stop archiving. */
+    private void deleteOldMarks(TierMember.Round round) throws IOException {
+        Lineage lineage = read(round);
+        List<PackId> marks = lineage.ownMarks();
+        for (int i = 0; i < marks.size(); i++) {
+            if (i < marks.size() - KEPT_MARKS || !lineage.isLinked(marks.get(i))) {
+                store.deleteEmpty(Lineage.folder(round.history()) + Lineage.markName(marks.get(i)));
+            }
+        }
+    }
+
+    /** A virtual machine that was copied together with its memory finds the marks of its source in its own run. */
+    private boolean mayContinueRun(TierMember.Round round, Lineage lineage) {
+        return lastId.term() == round.term()
+                && lineage.hasLink(lastId)
+                && (isInRun(barred()) || barred().equals(linkedTo))
+                && isInRun(new PackId(lastId.term(), lastId.number() + 2)) // one for the mark, and one for a pack
+                && lineage.foreignMarks().stream().noneMatch(this::isInRun);
+    }
+
+    private boolean isInRun(PackId id) {
+        return Lineage.runOf(id).equals(Lineage.runOf(lastId));
+    }
+
+    private void beginRun(TierMember.Round round, Lineage lineage) throws IOException {
+        linkedTo = barred();
+        if (!lineage.hasLink(linkedTo)) { // a link in the wrong store would be missing in the right one
+            store.requireSharedBy(round.history(), member.votersInDirectory());
+            store.requireRecentPack(member.index().archive());
+        }
+        long number = linkedTo.term() == round.term()
+                ? linkedTo.number() + random.nextLong(1L << Lineage.RUN_BITS, 1L << (2 * Lineage.RUN_BITS))
+                : random.nextLong(1L << 62);
+        lastId = Lineage.runOf(new PackId(round.term(), number));
+        store.putEmpty(Lineage.folder(round.history()) + Lineage.linkName(lastId, linkedTo));
+    }
+
+    /** Reads the lineage from the store, and raises or ends the alarm about the marks of a copy. */
+    Lineage read(TierMember.Round round) throws IOException {
+        List<String> names = new ArrayList<>();
+        store.list(Lineage.folder(round.history()), names::add);
+        var lineage = new Lineage(names, barred(), member.index().version() < StateVersion.LINEAGE);
+        requireCurrent(round);
+        List<PackId> foreign = lineage.foreignMarks();
+        if (!foreign.isEmpty() && problems.sharing().isEmpty()) {
+            confirmLeadership(round);
+        }
+        problems.foreignMark(
+                foreign.isEmpty() ? "" : Lineage.folder(round.history()) + Lineage.markName(foreign.getLast()));
+        return lineage;
+    }
+
+    /** Throws unless this member can still commit. To a deposed leader, its successor looks like a copy. */
+    void confirmLeadership(TierMember.Round round) {
+        bar(round, PackId.NONE);
+        requireCurrent(round);
+    }
+
+    /** Only for a cluster that has found no copy and no stray pack, because it forgets which runs those belong to. */
+    void deleteOldLinks(TierMember.Round round, Lineage lineage) throws IOException {
+        List<String> links = lineage.linksAfter(PackId.NONE).toList();
+        for (int i = 0; i < links.size() - KEPT_LINKS && marked.equals(barred()); i++) {
+            store.deleteEmpty(Lineage.folder(round.history()) + links.get(i));
+        }
+    }
+
+    private void bar(TierMember.Round round, PackId id) {
+        member.commit(new Command.SweepPacks(round.nowMs(), Long.MAX_VALUE, id));
+    }
+
+    private void requireCurrent(TierMember.Round round) {
+        if (barred().term() > round.term()) {
+            throw new CompletionException(new IOException("term " + round.term() + " has ended"));
+        }
+    }
+
+    private PackId barred() {
+        return member.index().archive().barred();
+    }
+}
