@@ -72,15 +72,22 @@ public final class Node implements AutoCloseable {
     private final NodeConfig config;
     private final RaftGroupNode group;
     private final GroupLeader leader;
+    private final TieredStorage tier;
     private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final Deque<AutoCloseable> opened;
 
     private Node(
-            NodeConfig config, RaftGroupNode group, GroupLeader leader, GrpcServer grpc, Deque<AutoCloseable> opened) {
+            NodeConfig config,
+            RaftGroupNode group,
+            GroupLeader leader,
+            TieredStorage tier,
+            GrpcServer grpc,
+            Deque<AutoCloseable> opened) {
         this.config = config;
         this.group = group;
         this.leader = leader;
+        this.tier = tier;
         this.grpc = grpc;
         this.opened = opened;
     }
@@ -155,7 +162,7 @@ public final class Node implements AutoCloseable {
             GroupLeader leader = opened(opened, new GroupLeader(group, replica, config, metrics));
             LogMaintenance maintenance = opened(opened, new LogMaintenance(group, leader, config));
             opened(opened, new CapacityWatch(group, leader, config));
-            opened(opened, tier.start(group, leader, metrics));
+            opened(opened, tier.start(group, leader, metrics, raft.groupDirectory()));
             ClusterOperations cluster =
                     new ClusterOperations(group, reports, config, BuildVersion.version(), InstantSource.system());
             NodeService service = opened(
@@ -175,8 +182,13 @@ public final class Node implements AutoCloseable {
                                     metrics,
                                     access,
                                     new AdminServices(
-                                            group, config, service.imports(), leader.finalizer(), tier.admin(), packsForBackups)));
-            Node node = new Node(config, group, leader, grpc, opened);
+                                            group,
+                                            config,
+                                            service.imports(),
+                                            leader.finalizer(),
+                                            tier.admin(),
+                                            packsForBackups)));
+            Node node = new Node(config, group, leader, tier, grpc, opened);
             if (embedded) {
                 return node;
             }
@@ -318,7 +330,9 @@ public final class Node implements AutoCloseable {
 
     /** Returns the current health of this node. Never waits for the disk. */
     public Health health() {
-        return health(group.status(), stopping.get(), group.isReadyLeader())
+        // A standby that waits for a pack is as useful as if it had applied what it has stored.
+        RaftStatus status = tier.awaitsReplication() ? group.status().withAllApplied() : group.status();
+        return health(status, stopping.get(), group.isReadyLeader())
                 .withAlarms(group.health().alarms().active().stream()
                         .map(alarm -> alarm.node() + " " + alarm.kind() + ": "
                                 + alarm.kind().advice())

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.chaos.Await;
+import io.walnut.client.ClusterStatus;
 import io.walnut.client.LogReader;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
@@ -16,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -89,6 +91,51 @@ class StandbyArchiveTest {
         assertThat(packs()).containsExactlyInAnyOrderElementsOf(ofBoth);
     }
 
+    @Test
+    void takeoverKeepsTheRecordsWhosePackHasNotReachedTheReplica(@TempDir Path replica) throws Exception {
+        String peers = "cluster.id: prod\ncluster.peers: host1=host1:7421:7420";
+        regions.configure("host1", "node.id: host1\n" + peers + "\n");
+        regions.run("walnut server --config walnut.yaml # on host1");
+        try (Walnut walnut = regions.connect("host1")) {
+            walnut.createLog("orders", LogSettings.KEEP_ALL.withKeepLocal(Duration.ofMillis(1)));
+        }
+        regions.stop("host1");
+        regions.run("walnut server --config walnut.yaml --set cluster.join=always # on host1");
+        regions.configure("far1", "node.id: far1\ncluster.join: always\n" + peers + ",far1=far1:7421:7420\n");
+        String standby = " --config walnut.yaml --set tier.location=" + replica + " # on far1";
+        regions.run("walnut server" + standby);
+        regions.run("walnut cluster add far1=far1:7421:7420 --standby --endpoints host1:7420");
+
+        appendAndArchive("host1");
+        for (File pack : packs()) {
+            Path copy = replica.resolve(store.relativize(pack.toPath()));
+            Files.createDirectories(copy.getParent());
+            Files.copy(pack.toPath(), copy);
+        }
+        awaitStandby(ClusterStatus::appliedIndex);
+        appendAndArchive("host1");
+        awaitStandby(ClusterStatus::commitIndex);
+        regions.stop("far1");
+        regions.run("walnut server" + standby);
+        appendAndArchive("host1");
+        awaitStandby(ClusterStatus::commitIndex);
+
+        regions.stop("host1");
+        regions.stop("far1");
+        regions.run("walnut takeover" + standby);
+        regions.run(START_AFTER_TAKEOVER + " # on far1");
+        assertThat(records("far1")).isEqualTo(appended);
+    }
+
+    private void awaitStandby(ToLongFunction<ClusterStatus> index) throws Exception {
+        try (Walnut walnut = regions.connect("host1")) {
+            long committed = walnut.status().commitIndex();
+            Await.until(
+                    "the standby to catch up",
+                    () -> index.applyAsLong(walnut.status(regions.address("far1", "client"))) >= committed);
+        }
+    }
+
     /** Adds a standby to a single node, stops both, and lets the standby take over. */
     private void move(String from, String to) throws Exception {
         String standby = to + "=" + to + ":7421:7420";
@@ -109,7 +156,7 @@ class StandbyArchiveTest {
         regions.stop(to);
         assertThat(regions.run("walnut takeover --config walnut.yaml # on " + to))
                 .containsPattern("archived records are in [1-9] pack")
-                .contains(store.toString());
+                .contains(store.toString(), "inherited folder packs/");
     }
 
     private void appendAndArchive(String machine) throws Exception {

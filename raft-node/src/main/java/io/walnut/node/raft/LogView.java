@@ -3,6 +3,7 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.read.PageReader;
+import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.CursorState;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogDetails;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * A view of the named logs as this member has applied them. Works on any member and never goes back in time. A read after
@@ -67,6 +69,11 @@ public final class LogView {
     /** Lets the readers that are created from now on read archived records. */
     public void readArchiveWith(ArchiveReader reader) {
         archive = reader;
+    }
+
+    /** See {@link LogsState#applyPacksOnlyIf}. */
+    public void applyPacksOnlyIf(Predicate<Command> condition) {
+        state.applyPacksOnlyIf(condition);
     }
 
     /** Returns a verified copy of the command in an entry. */

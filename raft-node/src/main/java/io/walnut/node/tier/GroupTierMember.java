@@ -60,6 +60,11 @@ record GroupTierMember(RaftGroupNode group, GroupLeader leader, NodeConfig confi
                 : List.of();
     }
 
+    boolean isStandby() {
+        return group.members().stream()
+                .anyMatch(each -> each.isStandby() && each.id().equals(config.nodeId()));
+    }
+
     boolean usesDirectory() {
         return config.tierStore().filter(store -> !store.isS3()).isPresent();
     }

@@ -10,19 +10,26 @@ import io.walnut.node.read.ArchiveReader;
 import io.walnut.node.service.group.GroupLeader;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.ArchiveIndex;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The tiered storage of a node. Each periodic task has its own thread, because the store may block it. The task that raises the
- * alarms never waits for the store, and is the only one on a node without a store.
+ * alarms never waits for the store, and is the only one that a node without a store needs.
  */
 public final class TieredStorage implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(TieredStorage.class);
+
     /** A background request counts as hanging after this many read timeouts, because it may carry a whole pack. */
     private static final int HANG_TIMEOUTS = 3;
 
@@ -40,7 +47,11 @@ public final class TieredStorage implements AutoCloseable {
     private final ScheduledThreadPoolExecutor threads = new ScheduledThreadPoolExecutor(
             0, Thread.ofPlatform().daemon().name("tier-", 1).factory());
 
+    private volatile Optional<StandbyGate> gate = Optional.empty();
     private volatile Optional<ArchiveAdmin> admin = Optional.empty();
+
+    /** The history id of the oldest inherited pack, or empty. Owned by the task that raises the alarms. */
+    private String inherited = "";
 
     /** Owned by the thread of the leader's work. */
     private Duration pause = Duration.ZERO;
@@ -48,7 +59,7 @@ public final class TieredStorage implements AutoCloseable {
     /** Opens the store, if one is configured, but sends no request. */
     public TieredStorage(NodeConfig config) throws IOException {
         this.config = config;
-this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
+        this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
         this.objects = config.tierStore().isPresent()
                 ? Optional.of(ObjectStores.open(config.tierStore().get()))
                 : Optional.empty();
@@ -68,7 +79,7 @@ this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
     }
 
     /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
-    public AutoCloseable start(RaftGroupNode group, GroupLeader leader, NodeMetrics metrics) {
+    public AutoCloseable start(RaftGroupNode group, GroupLeader leader, NodeMetrics metrics, Path groupDirectory) {
         var member = new GroupTierMember(group, leader, config);
         Supplier<ArchiveIndex> index = () -> member.index().archive();
         Duration interval = config.tier().interval();
@@ -93,6 +104,7 @@ this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
                                     group.isReadyLeader()))
                     .scheduleInOwnThread(threads, interval, () -> interval);
         });
+        startGate(member, groupDirectory);
         new PeriodicTask("watch the archive", () -> watch(member))
                 .scheduleInOwnThread(threads, interval, () -> interval);
 
@@ -117,6 +129,28 @@ this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
             boolean _ = threads.awaitTermination(
                     1, TimeUnit.SECONDS); // a hanging store must not keep the node from stopping
         };
+    }
+
+    private void startGate(GroupTierMember member, Path groupDirectory) {
+        // Only release 0.3.0 writes a first pack without a sweep before it, and that pack may be of any age.
+        long sweptMs = member.index().archive().barred().equals(PackId.NONE) ? 0 : System.currentTimeMillis();
+        var started = new StandbyGate(groupDirectory, store, config.tier(), member::isStandby, sweptMs);
+        gate = Optional.of(started);
+        member.group().logs().applyPacksOnlyIf(started::mayApply);
+        new PeriodicTask("confirm packs", () -> {
+                    started.pause();
+                    attempt(
+                            StandbyGate.ACTION,
+                            () -> started.step(
+                                    System.currentTimeMillis(),
+                                    member.index().archive().barred()));
+                })
+                .scheduleInOwnThread(threads, Duration.ZERO, () -> Duration.ZERO);
+    }
+
+    /** Returns whether this is a standby that applies no entries because a pack is still on its way to its store. */
+    public boolean awaitsReplication() {
+        return gate.filter(StandbyGate::isWaiting).isPresent() && !problems.isUnavailable();
     }
 
     private void lead(GroupTierMember member, TierLeader work) {
@@ -156,7 +190,9 @@ this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
     }
 
     private void scrub(PackScrubber scrubber, long nowMs, boolean leads) {
-        reader.failedPacks().stream().filter(pack -> !problems.findings().containsKey(pack)).forEach(problems::suspect);
+        reader.failedPacks().stream()
+                .filter(pack -> !problems.findings().containsKey(pack))
+                .forEach(problems::suspect);
         attempt("check packs", () -> scrubber.step(nowMs, leads));
         attempt("save the list of damaged packs", damagedPacks::saveIfChanged);
     }
@@ -181,7 +217,31 @@ this.damagedPacks = new DamagedPacksFile(config.dataDir(), problems);
                 store.isPresent()
                         ? store.get().hanging(config.tier().readTimeout().multipliedBy(HANG_TIMEOUTS))
                         : missingLocation(member, index));
-        member.group().health().reportArchive(problems.isUnavailable(), problems.hasDamage(), problems.sharing().isPresent());
+        logInherited(index, member.group().membership().history());
+        member.group()
+                .health()
+                .reportArchive(
+                        problems.isUnavailable(),
+                        problems.hasDamage(),
+                        problems.sharing().isPresent());
+    }
+
+    private void logInherited(ArchiveIndex index, String own) {
+        String oldest = own.isEmpty()
+                ? inherited
+                : PackRewriter.inherited(index, own)
+                        .findFirst()
+                        .map(Pack::history)
+                        .orElse("");
+        if (!oldest.equals(inherited)) {
+            LOG.info(
+                    "archive: this cluster owns {}, and {}",
+                    Pack.prefix(own),
+                    oldest.isEmpty()
+                            ? "no longer needs " + Pack.prefix(inherited)
+                            : "still needs the inherited " + Pack.prefix(oldest));
+            inherited = oldest;
+        }
     }
 
     private static Optional<IOException> missingLocation(GroupTierMember member, ArchiveIndex index) {

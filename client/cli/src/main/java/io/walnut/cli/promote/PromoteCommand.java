@@ -22,7 +22,9 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** {@code walnut promote}: makes the directory of an {@link EmbeddedWalnut} the first member of a cluster. */
 @Command(
@@ -42,6 +44,9 @@ public final class PromoteCommand implements Callable<Integer> {
 
     @Mixin
     OutputOption form;
+
+    @Spec
+    CommandSpec spec;
 
     @Override
     public Integer call() throws IOException, ConfigException {
@@ -66,6 +71,13 @@ public final class PromoteCommand implements Callable<Integer> {
             throw EmbeddedDirectory.failure(e);
         }
         cluster.print(first, form, Map.of(), "In the service, replace EmbeddedWalnut.open(...) with:");
+        if (first.tierStore().isPresent()) {
+            spec.commandLine()
+                    .getErr()
+                    .println(
+                            "walnut: the cluster copies archived records to a new folder packs/HISTORY/, and never deletes the old one."
+                                    + " Keep that for as long as 'walnut cluster archive' lists it as inherited; the members' logs name both");
+        }
         return ExitCode.OK;
     }
 

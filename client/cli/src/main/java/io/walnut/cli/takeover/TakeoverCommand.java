@@ -115,6 +115,7 @@ public final class TakeoverCommand implements Callable<Integer> {
             fields.put("logs", mark.logs());
             fields.put("packs", mark.packs());
             fields.put("pack_bytes", mark.packBytes());
+            fields.put("pack_folders", mark.folders());
             fields.put("file", file.toString());
             out.println(Output.json(fields));
             return;
@@ -131,6 +132,9 @@ public final class TakeoverCommand implements Callable<Integer> {
                     + " of the old cluster (" + mark.packBytes() + " bytes), which must exist at tier.location ("
                     + location + ").");
             out.println("This command has not checked them; run 'walnut alarm ls' after the start.");
+            mark.folders()
+                    .forEach(folder -> out.println("Keep the inherited folder " + folder
+                            + " for as long as 'walnut cluster archive' lists it."));
         }
         out.println("Keep the old members stopped, start this node, and restart the clients with its address:");
         out.println("  walnut server --config " + file);

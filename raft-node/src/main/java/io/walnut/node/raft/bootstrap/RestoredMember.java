@@ -150,7 +150,7 @@ public final class RestoredMember implements AutoCloseable {
         }
     }
 
-    private void append(Command command) throws IOException {
+    void append(Command command) throws IOException {
         append(command, EntryTag.term(wal.tag(index())));
     }
 

@@ -9,6 +9,7 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.storage.SnapshotFit;
+import io.walnut.node.raft.vote.ConfirmedPack;
 import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
@@ -16,7 +17,10 @@ import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.WalRecord;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.PackCommands;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -100,10 +104,20 @@ final class StandbyLog implements AutoCloseable {
         if (!lostFiles.isEmpty() && !allowDamage) {
             throw noCopy("the index file " + lostFiles.getFirst());
         }
+        Optional<PackId> confirmed = ConfirmedPack.read(group);
         for (long last = lastIndex(); member.index() < last; ) {
             WalRecord entry = wal.read(member.index() + 1);
             requireReplayable(entry);
-            member.add(entry);
+            if (EntryBytes.command(entry.payload())
+                                    .flatMap(PackCommands::decode)
+                                    .orElse(null)
+                            instanceof Command.Archive(Pack pack, var _)
+                    && confirmed.filter(id -> id.compareTo(pack.id()) < 0).isPresent()) {
+                // The pack may never reach this region. Without its extents, the records stay local.
+                member.append(new Command.Archive(pack, List.of()));
+            } else {
+                member.add(entry);
+            }
         }
         // Only an intact index can tell which entries are needed.
         OptionalLong lostEntry = lostFiles.isEmpty() ? member.repairEntries(wal, group) : OptionalLong.empty();

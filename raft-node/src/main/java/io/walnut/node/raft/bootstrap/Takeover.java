@@ -156,7 +156,12 @@ public final class Takeover {
                     member.logs().timeMs(),
                     member.logs().size(),
                     packs.size(),
-                    packs.stream().mapToLong(Pack::bytes).sum());
+                    packs.stream().mapToLong(Pack::bytes).sum(),
+                    packs.stream()
+                            .map(Pack::history)
+                            .distinct()
+                            .map(Pack::prefix)
+                            .toList());
             member.finish();
         }
         mark.write(directory);

@@ -87,4 +87,23 @@ public record RaftStatus(
                 ? Optional.of("this node has not applied " + behind + " committed entries yet")
                 : Optional.empty();
     }
+
+    /** Returns the status that this member would have after applying all its committed entries. */
+    public RaftStatus withAllApplied() {
+        return new RaftStatus(
+                nodeId,
+                role,
+                term,
+                leaderId,
+                firstIndex,
+                lastIndex,
+                durableIndex,
+                commitIndex,
+                commitIndex,
+                snapshotIndex,
+                matchIndexes,
+                commitIndexes,
+                troubles,
+                healthy);
+    }
 }

@@ -1,10 +1,12 @@
 package io.walnut.node.raft.state;
 
 import io.walnut.wal.io.FileChannelStorage;
+import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.ImageCapture;
 import io.walnut.wal.logs.IndexMaintenance;
 import io.walnut.wal.logs.LogIndex;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.PackCommands;
 import io.walnut.wal.logs.StateVersion;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -20,6 +22,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The named logs, as the replicated state of the group, with their index files in {@code index/} of the group's directory. */
@@ -35,6 +38,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
 
     private final @Nullable Path directory;
     private final long heapBatches;
+    private volatile Predicate<Command> packCondition = _ -> false;
     private volatile Runnable wake = () -> {};
 
     /** Belongs to the current index; null until that may have files. Written under the monitor. */
@@ -162,6 +166,17 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
             }
         });
         return logs;
+    }
+
+    /** Sets when a member without a vote may apply a command that adds or sweeps packs. Until this call, it applies none. */
+    public void applyPacksOnlyIf(Predicate<Command> condition) {
+        packCondition = condition;
+    }
+
+    @Override
+    public boolean mayApply(ByteBuffer command) {
+        Optional<Command> decoded = PackCommands.decode(command);
+        return decoded.isEmpty() || packCondition.test(decoded.get());
     }
 
     @Override

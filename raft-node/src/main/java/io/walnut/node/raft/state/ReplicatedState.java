@@ -22,6 +22,11 @@ public interface ReplicatedState {
      */
     ByteBuffer apply(long lsn, ByteBuffer command);
 
+    /** Returns false if a member without a vote should wait before it applies this command, and ask again. Does not block. */
+    default boolean mayApply(ByteBuffer command) {
+        return true;
+    }
+
     /** Returns the lowest LSN whose record may still be read, or {@code Long.MAX_VALUE} if there is none. */
     long neededLsn();
 

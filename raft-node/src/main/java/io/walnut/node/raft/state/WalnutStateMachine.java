@@ -15,6 +15,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientRequest;
 import org.apache.ratis.protocol.RaftGroupId;
@@ -40,7 +41,8 @@ import org.slf4j.LoggerFactory;
  * <p>Threads: one thread at a time applies commands, captures the state for snapshots and reloads it. Another one writes
  * the snapshots. Ratis calls {@link #pause} from a third, with the server's lock held.
  */
-public final class WalnutStateMachine extends BaseStateMachine implements Applier.Commands, Applier.Snapshots {
+public final class WalnutStateMachine extends BaseStateMachine
+        implements Applier.Commands, Applier.Snapshots, Applier.Gate {
     private static final Logger LOG = LoggerFactory.getLogger(WalnutStateMachine.class);
 
     private final ReplicatedState state;
@@ -145,6 +147,14 @@ public final class WalnutStateMachine extends BaseStateMachine implements Applie
         return member != null && member.getRaftLog() instanceof Applier.Cache log
                 ? log.applyCached(index, Long.MAX_VALUE, this)
                 : null;
+    }
+
+    @Override
+    public boolean mayApply(ByteBuffer command) {
+        RaftServer.Division member = division;
+        return state.mayApply(command)
+                || member == null
+                || member.getRaftConf().getPeer(getId(), RaftPeerRole.FOLLOWER) != null;
     }
 
     @Override

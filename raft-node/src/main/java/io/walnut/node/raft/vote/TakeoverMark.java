@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import org.slf4j.Logger;
@@ -19,8 +20,10 @@ import org.slf4j.LoggerFactory;
  * @param logs the number of named logs at that entry
  * @param packs the number of packs in which these logs have archived records
  * @param packBytes the size of these packs
+ * @param folders the folders of these packs, separated by commas; release 0.3.0 does not write them
  */
-public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs, int packs, long packBytes) {
+public record TakeoverMark(
+        UUID oldGroup, long index, long timeMs, int logs, int packs, long packBytes, List<String> folders) {
     private static final Logger LOG = LoggerFactory.getLogger(TakeoverMark.class);
     private static final String FILE_NAME = "taken-over";
 
@@ -28,8 +31,8 @@ public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs, int
     public void write(Path groupDirectory) throws IOException {
         DurableFiles.replace(
                 groupDirectory.resolve(FILE_NAME),
-                StandardCharsets.UTF_8.encode(
-                        oldGroup + " " + index + " " + timeMs + " " + logs + " " + packs + " " + packBytes + "\n"));
+                StandardCharsets.UTF_8.encode(oldGroup + " " + index + " " + timeMs + " " + logs + " " + packs + " "
+                        + packBytes + " " + String.join(",", folders) + "\n"));
     }
 
     /** Returns nothing if the file is missing or unusable. */
@@ -49,7 +52,8 @@ public record TakeoverMark(UUID oldGroup, long index, long timeMs, int logs, int
                     Long.parseLong(fields[2]),
                     Integer.parseInt(fields[3]),
                     Integer.parseInt(fields[4]),
-                    Long.parseLong(fields[5])));
+                    Long.parseLong(fields[5]),
+                    fields.length > 6 ? List.of(fields[6].split(",", -1)) : List.of()));
         } catch (IOException | IllegalArgumentException e) {
             LOG.warn("{} is not usable and is ignored: {}", file, e.getMessage());
             return Optional.empty();

@@ -1,5 +1,6 @@
 package org.apache.ratis.server.impl;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -33,6 +34,8 @@ public final class Applier extends StateMachineUpdater {
     /** A thread that has other work applies entries for at most this long, and leaves the rest to the applier's thread. */
     private static final long MAX_INLINE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
+    private static final long HELD_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
     private final RaftServerImpl server;
     private final RaftLog log;
     private final StateMachine stateMachine;
@@ -50,6 +53,9 @@ public final class Applier extends StateMachineUpdater {
     private volatile long applied;
     private volatile boolean stopping;
     private volatile @Nullable Throwable failure;
+    /** Whether the {@link Gate} has refused the next entry. */
+    private volatile boolean held;
+
     private volatile boolean writing;
     /** The thread of the last snapshot. */
     private volatile @Nullable Thread writer;
@@ -60,6 +66,11 @@ public final class Applier extends StateMachineUpdater {
     public interface Commands {
         /** The command is valid only during the call. */
         ByteBuffer apply(long term, long index, ByteBuffer command);
+    }
+
+    /** A state machine that can postpone a command for which no caller waits, and with it all later entries. */
+    public interface Gate {
+        boolean mayApply(ByteBuffer command);
     }
 
     /** A state machine that can go on applying while a snapshot is written. */
@@ -203,11 +214,11 @@ public final class Applier extends StateMachineUpdater {
 
     /** An installed snapshot moves the commit index beyond entries that were never committed. A reload is asked for before that. */
     private boolean isDue(long committed) {
-        return applied < committed && !reload.get() && failure == null;
+        return applied < committed && !reload.get() && failure == null && !held;
     }
 
     /**
-     * Applies the next entry and returns true if it is a command whose result no caller waits for. Only a leader answers, and only the
+     * Applies or postpones the next entry, and returns true if it is a command whose result no caller waits for. Only a leader answers, and only the
      * commands of its own term.
      */
     private boolean applyUnanswered(boolean mayRead) throws IOException {
@@ -216,10 +227,17 @@ public final class Applier extends StateMachineUpdater {
         }
         long next = applied + 1;
         long beforeTerm = server.getInfo().isLeader() ? server.getState().getCurrentTerm() : Long.MAX_VALUE;
+        Commands gated = (term, index, command) -> {
+            if (stateMachine instanceof Gate gate && !gate.mayApply(command)) {
+                held = true;
+                return command;
+            }
+            return commands.apply(term, index, command);
+        };
         ByteBuffer result =
-                mayRead ? cache.applyStored(next, beforeTerm, commands) : cache.applyCached(next, beforeTerm, commands);
+                mayRead ? cache.applyStored(next, beforeTerm, gated) : cache.applyCached(next, beforeTerm, gated);
         boolean done = result != null;
-        if (done) {
+        if (done && !held) {
             advance(next);
         }
         return done;
@@ -248,6 +266,9 @@ public final class Applier extends StateMachineUpdater {
             // Checked before each wait, because waiting for a lock consumes an unpark.
             if (applied < log.getLastCommittedIndex() || reload.get() || isSnapshotDue()) {
                 work();
+                if (held) { // not parked, because each new commit would end the pause
+                    Uninterruptibles.sleepUninterruptibly(HELD_PAUSE_NANOS, TimeUnit.NANOSECONDS);
+                }
             } else {
                 LockSupport.park(this);
             }
@@ -264,6 +285,7 @@ public final class Applier extends StateMachineUpdater {
     private void work() {
         applying.lock();
         try {
+            held = false;
             if (reload.getAndSet(false)) {
                 stateMachine.reinitialize();
                 advance(stateMachine.getLastAppliedTermIndex().getIndex());
