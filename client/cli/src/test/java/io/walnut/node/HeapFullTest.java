@@ -119,7 +119,7 @@ class HeapFullTest {
         fillAndSurvive(Kind.COMPACTED_RANGES, round -> {
             String log = walnut.createLog("log-" + round, LogSettings.KEEP_ALL.withCompactByKey(true))
                     .name();
-            for (int i = 0; i < 5; i++) {
+            for (int i = 0; i < 25; i++) {
                 var _ = walnut.append(log, batch);
             }
             var _ = walnut.compact(log);

@@ -27,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * @param bytes the heap that the index may take
  */
 public record HeapLimit(long bytes) {
+    private static final int MANY_RANGES = 1000;
+
     /** Returns whether an operator should act before commands are refused. */
     public boolean isNearlyReached(HeapUsage usage) {
         return usage.bytes() >= bytes - bytes / 5;
@@ -85,7 +87,10 @@ public record HeapLimit(long bytes) {
                 case Command.ConfigureSeries configure -> configure(configure);
                 case Command.InitTransactions init ->
                     index.transaction(init.id()).isPresent() ? null : add(Kind.TRANSACTIONS);
-                case Command.JoinTransaction _ -> grow(Kind.TRANSACTIONS);
+                case Command.JoinTransaction join ->
+                    join.logIds().stream().anyMatch(this::isFullOfAborts)
+                            ? Kind.COMPACTED_RANGES
+                            : grow(Kind.TRANSACTIONS);
                 case Command.Alter alter -> addExtras(index.log(alter.name()));
                 case Command.Fence fence -> addExtras(index.log(fence.name()));
                 case Command.Append append -> first(append.items(), this::append);
@@ -138,6 +143,15 @@ public record HeapLimit(long bytes) {
 
         private @Nullable Kind grow(Kind kind) {
             return usage.bytes() - limitBytes >= limitBytes / 5 ? kind : null;
+        }
+
+        /** An abort cannot be refused, so its ranges would otherwise grow until nothing else in the cluster may. */
+        private boolean isFullOfAborts(long logId) {
+            LogState log = index.byId.get(logId);
+            return log != null
+                    && !log.policy().compactByKey()
+                    && log.compaction().removed().size() >= MANY_RANGES
+                    && add(Kind.COMPACTED_RANGES) != null;
         }
 
         private @Nullable Kind create(String name) {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *       to 265 B, and each archived extent 150 B;
  *   <li>a cursor takes 145 B, or 200 B while it is leased;
  *   <li>a producer takes 240 B, plus 45 B for each further batch up to 32, and much less in an idle log with up to 16 producers;
- *   <li>a compacted range takes 16 B, and a batch that is not in an index file yet 8 B.
+ *   <li>a compacted or aborted range takes 3 to 5 B, and a batch that is not in an index file yet 8 B.
  * </ul>
  */
 final class HeapMeter {
@@ -29,7 +29,6 @@ final class HeapMeter {
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
-    private static final int RANGE_BYTES = 16;
 
     private final LogsById byId;
     private Set<Long> changing = new HashSet<>();
@@ -39,6 +38,7 @@ final class HeapMeter {
     private long producerCount;
     private long producerBytes;
     private long rangeCount;
+    private long rangeBytes;
     private long transactionBytes;
 
     private volatile HeapUsage settled;
@@ -105,6 +105,7 @@ final class HeapMeter {
                         * log.compaction().holds().list().size();
                 transactionBytes += sign * log.transactionBytes();
                 rangeCount += (long) sign * log.compaction().removed().size();
+                rangeBytes += sign * log.compaction().removed().heapBytes();
             }
         }
     }
@@ -114,7 +115,7 @@ final class HeapMeter {
                 new Amount(byId.size(), logBytes),
                 new Amount(cursorCount, cursorBytes),
                 new Amount(producerCount, producerBytes),
-                new Amount(rangeCount, rangeCount * RANGE_BYTES),
+                new Amount(rangeCount, rangeBytes),
                 new Amount(0, 0),
                 new Amount(0, transactionBytes));
     }

@@ -15,7 +15,7 @@ final class LogTransactions {
     static final int MAX_RANGES = 100_000;
 
     // Estimates of the heap.
-    private static final int TRANSACTION_BYTES = 280;
+    private static final int TRANSACTION_BYTES = 320;
     private static final int RANGE_BYTES = 16;
 
     private final Map<Long, OpenTransaction> byProducer = new TreeMap<>();

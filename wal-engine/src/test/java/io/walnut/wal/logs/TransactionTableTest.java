@@ -315,6 +315,25 @@ class TransactionTableTest {
     }
 
     @Test
+    void abortsTakeLittleHeapAndAtItsLimitStopOnlyTheirOwnLog() throws Exception {
+        logs.apply(new Command.Create(0, "b"));
+        for (int i = 0; i < 1000; i++) {
+            logs.apply(join(5, FIRST));
+            append(item(0, 0, 0), item(7, 0, i).inTransaction());
+            logs.apply(end(false));
+        }
+        logs.restart();
+        assertThat(logs.index.heapUsage().compactedRanges().bytes()).isLessThan(4000);
+
+        var full = new HeapLimit(logs.index.heapUsage().bytes());
+        assertThat(full.refuses(logs.index, join(5, FIRST))).contains(HeapUsage.Kind.COMPACTED_RANGES);
+        assertThat(full.refuses(logs.index, new Command.JoinTransaction(5, "t", FIRST, List.of(2L))))
+                .isEmpty();
+        logs.apply(new Command.Trim("a", 1, 1000));
+        assertThat(full.refuses(logs.index, join(5, FIRST))).isEmpty();
+    }
+
+    @Test
     void aFullHeapRefusesNewWorkButLetsTransactionsEnd() {
         var full = new HeapLimit(1);
 

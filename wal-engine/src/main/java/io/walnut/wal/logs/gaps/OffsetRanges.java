@@ -7,7 +7,7 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable set of offsets, as sorted ranges that do not touch each other. Takes 16 bytes per range.
+ * An immutable set of offsets, as sorted ranges that do not touch each other. Takes 3 to 5 bytes per usual range.
  *
  * <p>The ranges are stored in chunks. The result of {@link #union} or {@link #within} shares the chunks that have not changed, so
  * these methods copy only the changed chunks and one reference for each of the others.
@@ -18,62 +18,31 @@ public final class OffsetRanges {
     private static final int CHUNK_RANGES = 1024;
 
     /** Invariant: two adjacent chunks together have more than {@link #CHUNK_RANGES} ranges. */
-    private final Chunk[] chunks;
+    private final RangeChunk[] chunks;
 
     /** The number of the first range of each chunk, followed by the number of all ranges. */
     private final int[] firstRanges;
 
     private final long offsets;
+    private final long heapBytes;
 
-    /** At least one range, and at most {@link #CHUNK_RANGES}. */
-    private static final class Chunk {
-        /** The first offset of each range, and the one after its last. Invariant: strictly increasing. */
-        final long[] bounds;
-
-        final long offsets;
-
-        Chunk(long[] bounds) {
-            this.bounds = bounds;
-            long sum = 0;
-            for (int i = 0; i < bounds.length; i += 2) {
-                sum += bounds[i + 1] - bounds[i];
-            }
-            this.offsets = sum;
-        }
-
-        int size() {
-            return bounds.length / 2;
-        }
-
-        long from() {
-            return bounds[0];
-        }
-
-        long to() {
-            return bounds[bounds.length - 1];
-        }
-
-        /** Returns the number of the first range that ends after the offset. */
-        int search(long offset) {
-            int at = Arrays.binarySearch(bounds, offset);
-            return (at < 0 ? -at - 1 : at + 1) / 2;
-        }
-    }
-
-    private OffsetRanges(Chunk[] chunks) {
+    private OffsetRanges(RangeChunk[] chunks) {
         this.chunks = chunks;
         this.firstRanges = new int[chunks.length + 1];
         long sum = 0;
+        long bytes = 0;
         for (int i = 0; i < chunks.length; i++) {
             firstRanges[i + 1] = firstRanges[i] + chunks[i].size();
             sum += chunks[i].offsets;
+            bytes += chunks[i].heapBytes();
         }
         this.offsets = sum;
+        this.heapBytes = bytes;
     }
 
     /** Collects ranges in the order of their first offsets. */
     public static final class Builder {
-        private final List<Chunk> chunks = new ArrayList<>();
+        private final List<RangeChunk> chunks = new ArrayList<>();
 
         /** The ranges that follow the chunks. */
         private long[] bounds = new long[2];
@@ -108,7 +77,7 @@ public final class OffsetRanges {
                 lastTo = to;
             } else if (to > lastTo) {
                 if (used == 0) {
-                    bounds = chunks.removeLast().bounds.clone();
+                    bounds = chunks.removeLast().bounds();
                     used = bounds.length;
                 }
                 bounds[used - 1] = to;
@@ -118,30 +87,30 @@ public final class OffsetRanges {
         }
 
         /** Adds a chunk that begins after {@link #lastTo}, without copying it. */
-        private void share(Chunk chunk) {
+        private void share(RangeChunk chunk) {
             closeChunk();
             append(chunk);
             size += chunk.size();
-            lastFrom = chunk.bounds[chunk.bounds.length - 2];
+            lastFrom = chunk.bound(2 * chunk.size() - 2);
             lastTo = chunk.to();
         }
 
         private void closeChunk() {
             if (used > 0) {
-                append(new Chunk(Arrays.copyOf(bounds, used)));
+                append(new RangeChunk(Arrays.copyOf(bounds, used)));
                 used = 0;
             }
         }
 
-        private void append(Chunk chunk) {
+        private void append(RangeChunk chunk) {
             if (chunks.isEmpty() || chunks.getLast().size() + chunk.size() > CHUNK_RANGES) {
                 chunks.add(chunk);
                 return;
             }
-            long[] first = chunks.removeLast().bounds;
-            long[] both = Arrays.copyOf(first, first.length + chunk.bounds.length);
-            System.arraycopy(chunk.bounds, 0, both, first.length, chunk.bounds.length);
-            chunks.add(new Chunk(both));
+            long[] first = chunks.removeLast().bounds();
+            long[] both = Arrays.copyOf(first, first.length + 2 * chunk.size());
+            System.arraycopy(chunk.bounds(), 0, both, first.length, 2 * chunk.size());
+            chunks.add(new RangeChunk(both));
         }
 
         /** Returns the number of ranges so far. */
@@ -151,7 +120,7 @@ public final class OffsetRanges {
 
         public OffsetRanges build() {
             closeChunk();
-            return new OffsetRanges(chunks.toArray(Chunk[]::new));
+            return new OffsetRanges(chunks.toArray(RangeChunk[]::new));
         }
     }
 
@@ -163,6 +132,11 @@ public final class OffsetRanges {
     /** Returns the number of offsets in all ranges. */
     public long offsets() {
         return offsets;
+    }
+
+    /** Returns an estimate of the heap that the ranges take. */
+    public long heapBytes() {
+        return heapBytes;
     }
 
     /** Returns the first offset of a range. */
@@ -178,7 +152,7 @@ public final class OffsetRanges {
     private long bound(int range, int side) {
         int at = Arrays.binarySearch(firstRanges, range);
         int chunk = at < 0 ? -at - 2 : at;
-        return chunks[chunk].bounds[2 * (range - firstRanges[chunk]) + side];
+        return chunks[chunk].bound(2 * (range - firstRanges[chunk]) + side);
     }
 
     /** Returns the number of the first chunk that ends after the offset, or the number of chunks. */
@@ -222,16 +196,16 @@ public final class OffsetRanges {
 
     /** Returns the highest offset from which {@code count} offsets below {@code to} are not in the set, or 0 if there are fewer. */
     public long countBack(long to, long count) {
-        Chunk[] below = within(0, to).chunks;
+        RangeChunk[] below = within(0, to).chunks;
         long offset = to - count;
         for (int at = below.length - 1; at >= 0 && below[at].to() > offset; at--) {
-            Chunk chunk = below[at];
+            RangeChunk chunk = below[at];
             if (chunk.from() >= offset) {
                 offset -= chunk.offsets;
                 continue;
             }
-            for (int i = chunk.bounds.length - 2; i >= 0 && chunk.bounds[i + 1] > offset; i -= 2) {
-                offset -= chunk.bounds[i + 1] - chunk.bounds[i];
+            for (int i = 2 * chunk.size() - 2; i >= 0 && chunk.bound(i + 1) > offset; i -= 2) {
+                offset -= chunk.bound(i + 1) - chunk.bound(i);
             }
         }
         return Math.max(0, offset);
@@ -244,13 +218,13 @@ public final class OffsetRanges {
         }
         Builder part = new Builder();
         for (int at = searchChunk(from); at < chunks.length && Math.max(from, chunks[at].from()) < to; at++) {
-            Chunk chunk = chunks[at];
+            RangeChunk chunk = chunks[at];
             if (from <= chunk.from() && chunk.to() <= to) {
                 part.share(chunk);
                 continue;
             }
-            for (int i = 2 * chunk.search(from); i < chunk.bounds.length && chunk.bounds[i] < to; i += 2) {
-                part.add(Math.max(from, chunk.bounds[i]), Math.min(to, chunk.bounds[i + 1]));
+            for (int i = 2 * chunk.search(from); i < 2 * chunk.size() && chunk.bound(i) < to; i += 2) {
+                part.add(Math.max(from, chunk.bound(i)), Math.min(to, chunk.bound(i + 1)));
             }
         }
         return part.size() == 0 ? NONE : part.build();
@@ -275,29 +249,29 @@ public final class OffsetRanges {
 
     /** The ranges of a set that a union has not taken yet. */
     private static final class Remainder {
-        private final Chunk[] chunks;
+        private final RangeChunk[] chunks;
         private int chunk;
         private int bound;
 
-        Remainder(Chunk[] chunks) {
+        Remainder(RangeChunk[] chunks) {
             this.chunks = chunks;
         }
 
         long from() {
-            return chunk < chunks.length ? chunks[chunk].bounds[bound] : Long.MAX_VALUE;
+            return chunk < chunks.length ? chunks[chunk].bound(bound) : Long.MAX_VALUE;
         }
 
         /** Moves the next range, or the whole next chunk if the other set, which continues at {@code otherFrom}, does not touch it. */
         void moveTo(Builder target, long otherFrom) {
-            Chunk next = chunks[chunk];
+            RangeChunk next = chunks[chunk];
             if (bound == 0 && target.lastTo < next.from() && next.to() < otherFrom) {
                 target.share(next);
                 chunk++;
                 return;
             }
-            target.add(next.bounds[bound], next.bounds[bound + 1]);
+            target.add(next.bound(bound), next.bound(bound + 1));
             bound += 2;
-            if (bound == next.bounds.length) {
+            if (bound == 2 * next.size()) {
                 bound = 0;
                 chunk++;
             }
@@ -305,7 +279,7 @@ public final class OffsetRanges {
     }
 
     private LongStream bounds() {
-        return Arrays.stream(chunks).flatMapToLong(chunk -> Arrays.stream(chunk.bounds));
+        return Arrays.stream(chunks).flatMapToLong(chunk -> Arrays.stream(chunk.bounds()));
     }
 
     @Override

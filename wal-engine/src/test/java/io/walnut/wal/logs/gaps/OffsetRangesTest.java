@@ -114,6 +114,17 @@ class OffsetRangesTest {
     }
 
     @Test
+    void rangesOfEveryLengthKeepTheirBounds() {
+        for (int bits = 0; bits < Long.SIZE - 2; bits++) {
+            long to = Long.MAX_VALUE >>> bits;
+            OffsetRanges ranges =
+                    new OffsetRanges.Builder().add(0, 1).add(2, to).build();
+            assertThat(ranges).hasToString("[0, 1, 2, " + to + "]");
+            assertThat(ranges.skip(2)).isEqualTo(to);
+        }
+    }
+
+    @Test
     void countingBackSkipsTheRangesOfSeveralChunks() {
         var builder = new OffsetRanges.Builder();
         for (long from = 1; from < 15_000; from += 5) {
