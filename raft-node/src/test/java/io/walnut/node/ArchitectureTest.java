@@ -25,6 +25,7 @@ import io.walnut.node.security.AuditLog;
 import io.walnut.node.security.TlsContexts;
 import io.walnut.node.service.LogLeader;
 import io.walnut.node.service.LogReplica;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.io.ObjectInputStream;
 import java.nio.file.Files;
@@ -135,20 +136,20 @@ class ArchitectureTest {
     }
 
     @ArchTest
-    static final ArchRule theWireKnowsOnlyConnectionsAndEntries = classes()
+    static final ArchRule theWireKnowsOnlyConnectionsEntriesAndVersions = classes()
             .that()
             .resideInAPackage("io.walnut.node.raft.transport.wire")
             .should()
-            .onlyDependOnClassesThat()
-            .resideInAnyPackage(
-                    "io.walnut.node.raft.transport.wire",
-                    "io.walnut.node.raft.entry",
-                    "io.walnut.node.net",
-                    "io.walnut.node.security",
-                    "io.grpc.netty.shaded.io.netty..",
-                    "org..",
-                    "java..",
-                    "jdk.net");
+            .onlyDependOnClassesThat(resideInAnyPackage(
+                            "io.walnut.node.raft.transport.wire",
+                            "io.walnut.node.raft.entry",
+                            "io.walnut.node.net",
+                            "io.walnut.node.security",
+                            "io.grpc.netty.shaded.io.netty..",
+                            "org..",
+                            "java..",
+                            "jdk.net")
+                    .or(type(StateVersion.class)));
 
     /** Ratis deserialises Java objects only in these methods, which its client and its gRPC transport call. */
     @ArchTest

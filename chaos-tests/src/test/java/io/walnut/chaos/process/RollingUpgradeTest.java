@@ -2,6 +2,8 @@ package io.walnut.chaos.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.io.MoreFiles;
+import com.google.common.io.RecursiveDeleteOption;
 import io.walnut.chaos.Await;
 import io.walnut.chaos.OldVersion;
 import io.walnut.chaos.cluster.UpgradeCluster;
@@ -9,7 +11,6 @@ import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Alarms;
 import io.walnut.client.Walnut;
-import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -120,7 +121,7 @@ class RollingUpgradeTest {
                 Await.until("the old program has ended", LocalCluster.START_TIMEOUT, () -> !cluster.running("n3"));
                 assertThat(node.outputFile()).content().contains("found the newer format 2", "Refusing to start");
 
-                DurableFiles.deleteTree(node.dataDirectory());
+                MoreFiles.deleteRecursively(node.dataDirectory(), RecursiveDeleteOption.ALLOW_INSECURE);
                 versions.startAll();
                 Await.until(
                         "the old program says what it needs",
