@@ -31,8 +31,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** The first attempt of a change takes effect, but its answer is lost. */
 @Tag("full")
 class LostAnswerTest {
-    private static final Runnable NOTHING = () -> {};
-
     private static Members members;
     private static Walnut other;
 
@@ -79,15 +77,15 @@ class LostAnswerTest {
         var lease = other.leaseCursor("a", "reader", "owner", Duration.ofMinutes(5));
         losing(
                 "CommitCursor",
-                NOTHING,
+                () -> {},
                 walnut -> walnut.commitCursor(CursorMove.of("a", "reader", 0, 1).under(lease)));
-        losing("LeaseCursor", NOTHING, walnut -> walnut.release(lease));
-        losing("FenceLog", NOTHING, walnut -> walnut.fence("a", 1));
-        losing("TrimLog", NOTHING, walnut -> walnut.trim("a", 1));
-        losing("SealLog", NOTHING, walnut -> walnut.seal("a"));
-        losing("DeleteLog", NOTHING, walnut -> walnut.delete("a"));
+        losing("LeaseCursor", () -> {}, walnut -> walnut.release(lease));
+        losing("FenceLog", () -> {}, walnut -> walnut.fence("a", 1));
+        losing("TrimLog", () -> {}, walnut -> walnut.trim("a", 1));
+        losing("SealLog", () -> {}, walnut -> walnut.seal("a"));
+        losing("DeleteLog", () -> {}, walnut -> walnut.delete("a"));
         other.partitioned("a").create(2, LogSettings.KEEP_ALL);
-        losing("DeletePartitions", NOTHING, walnut -> walnut.partitioned("a").delete());
+        losing("DeletePartitions", () -> {}, walnut -> walnut.partitioned("a").delete());
     }
 
     private static void losing(String call, Runnable beforeRetry, Consumer<Walnut> change) {

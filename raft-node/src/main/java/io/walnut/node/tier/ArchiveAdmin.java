@@ -58,7 +58,7 @@ public final class ArchiveAdmin implements AutoCloseable {
     /** A folder of the store, and how many of its packs this cluster needs. */
     public record Folder(String name, boolean own, long packs, long bytes) {}
 
-    /** @param failure why the last work could not be done, or empty */
+    /** The state of the requested work. {@code failure} says why the last one could not be done, or is empty. */
     public record Progress(boolean busy, boolean scrubbing, long scrubbedBytes, String failure) {}
 
     private interface LeaderWork {

@@ -7,7 +7,6 @@ import io.walnut.node.service.ReadOperations.TimedOffset;
 import io.walnut.wal.logs.Command;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
-import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
@@ -27,6 +26,7 @@ class RecordTimeScanTest {
 
     RecordTimeScanTest(@TempDir Path directory) throws Exception {
         member = new ServedMember(ServedMember.options(directory, 1).getFirst()).awaitLeading();
+        member.leader.submit(new Command.Upgrade(2)).join();
         member.service.logs().create(CALL, "log", Map.of(LogPolicy.Setting.MIN_COMPACTION_LAG_MS, 0L), false);
     }
 
@@ -39,7 +39,7 @@ class RecordTimeScanTest {
     void searchesAreExactAcrossAnUpgradeACompactionAndTrims() throws Exception {
         append(50, 20);
         append(70);
-        assertThat(member.replica.stateVersion()).isLessThan(StateVersion.latest());
+        assertThat(member.replica.stateVersion()).isEqualTo(2);
         member.service
                 .logs()
                 .alter(

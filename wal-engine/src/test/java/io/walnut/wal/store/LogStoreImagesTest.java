@@ -77,7 +77,7 @@ class LogStoreImagesTest {
     void aNewerImageOfTheLogsIsRefusedAndKept() throws Exception {
         Path newest = images().getLast();
         byte[] bytes = Files.readAllBytes(newest);
-        bytes[HEADER_BYTES + 5] = 5;
+        bytes[HEADER_BYTES + 5] = 6;
         CRC32C crc = new CRC32C();
         crc.update(bytes, HEADER_BYTES, bytes.length - HEADER_BYTES - Integer.BYTES);
         ByteBuffer.wrap(bytes).putInt(bytes.length - Integer.BYTES, (int) crc.getValue());
@@ -85,7 +85,7 @@ class LogStoreImagesTest {
         assertThatThrownBy(() -> LogStore.open(directory, OPTIONS))
                 .isInstanceOf(UnsupportedVersionException.class)
                 .hasMessageContaining(newest.getFileName().toString())
-                .hasMessageContaining("version 5, this program supports 1 to 4");
+                .hasMessageContaining("version 6, this program supports 1 to 5");
         assertThat(Files.readAllBytes(newest)).isEqualTo(bytes);
     }
 

@@ -244,7 +244,8 @@ class TakeoverTest {
         try (Stream<Path> files = Files.walk(data)) {
             List<Path> found = files.filter(
                             file -> data.relativize(file).toString().matches("raft/[^/]+/" + pattern))
-                    .sorted(Comparator.comparing((Path file) -> file.toString().length())
+                    .sorted(Comparator.comparingInt(
+                                    (Path file) -> file.toString().length())
                             .thenComparing(Path::toString))
                     .toList();
             assertThat(found).as(pattern).isNotEmpty();

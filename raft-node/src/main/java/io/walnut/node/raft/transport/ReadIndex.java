@@ -1,6 +1,6 @@
 package io.walnut.node.raft.transport;
 
-import java.util.HashSet;
+import com.google.common.collect.Sets;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -12,6 +12,7 @@ import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the index that a member must have applied before a read is linearizable. Thread-safe. */
+@SuppressWarnings("CollectionUndefinedEquality") // the sets compare by identity
 public final class ReadIndex {
     /** With this many requests to the leader in flight, further reads share the next request. */
     private static final int MAX_REQUESTS = 4;
@@ -24,8 +25,8 @@ public final class ReadIndex {
 
     // Guarded by this.
     private @Nullable RaftPeerId asked;
-    private final Set<CompletableFuture<Long>> requests = new HashSet<>();
-    private final Set<CompletableFuture<Long>> atFormerLeaders = new HashSet<>();
+    private final Set<CompletableFuture<Long>> requests = Sets.newIdentityHashSet();
+    private final Set<CompletableFuture<Long>> atFormerLeaders = Sets.newIdentityHashSet();
     private boolean checkScheduled;
     private @Nullable CompletableFuture<Long> next;
 

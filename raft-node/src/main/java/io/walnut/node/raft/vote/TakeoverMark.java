@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * @param logs the number of named logs at that entry
  * @param packs the number of packs in which these logs have archived records
  * @param packBytes the size of these packs
- * @param folders the folders of these packs, separated by commas; release 0.3.0 does not write them
+ * @param folders the folders of these packs; release 0.3.0 does not write them
  */
 public record TakeoverMark(
         UUID oldGroup, long index, long timeMs, int logs, int packs, long packBytes, List<String> folders) {

@@ -15,7 +15,7 @@ public record DeleteHolds(List<Hold> list) {
     /** The most holds of one log. */
     public static final int MAX = 4;
 
-    /** @param toOffset exclusive */
+    /** Offsets whose deletes must stay until a time. The end is exclusive. */
     public record Hold(long fromOffset, long toOffset, long untilMs) {}
 
     public DeleteHolds {

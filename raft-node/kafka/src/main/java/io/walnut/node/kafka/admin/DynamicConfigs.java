@@ -57,6 +57,7 @@ public final class DynamicConfigs {
     }
 
     /** Waits for the changes of topics that have begun. Each of them waits for Raft only until {@code append.timeout}. */
+    @SuppressWarnings("LockNotBeforeTry") // nothing runs under the lock
     void awaitTopicChanges() {
         topicChanges.writeLock().lock();
         topicChanges.writeLock().unlock();
