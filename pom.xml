@@ -81,7 +81,7 @@
     <!-- Runs benchmarks: of the toolchain, unless a profile says where. -->
     <bench.java>java</bench.java>
     <!-- Trimmed: what thousands of logs have given back would stay with the process, gigabytes of it. -->
-    <surefire.jvm.args>-Xmx1g -XX:TrimNativeHeapInterval=5000 --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading</surefire.jvm.args>
+    <surefire.jvm.args>-Xmx1g -XX:TrimNativeHeapInterval=5000 --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading --add-opens=java.base/java.lang=ALL-UNNAMED</surefire.jvm.args>
 
     <!-- Tests with these JUnit tags run in the profile 'full', and those with the others in profiles of their own: docs/internals/testing.md -->
     <fullTestTags>full | process | container | namespace | lincheck | jazzer</fullTestTags>

@@ -1,0 +1,220 @@
+package io.walnut.node.simulation;
+
+import com.google.common.base.Throwables;
+import com.google.common.math.LongMath;
+import java.lang.reflect.InaccessibleObjectException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.TreeSet;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import java.util.random.RandomGenerator;
+
+/**
+ * Runs the threads of a simulation one at a time, in an order and on a clock that depend only on the seed. They are virtual threads
+ * whose only carrier is the <em>driver</em>, the thread that created the scheduler. A thread runs until it blocks, and time passes only
+ * when the driver lets it.
+ *
+ * <p>A thread must not block while it holds a monitor that another one needs, because the JVM would wake the other at a time of its own.
+ */
+public final class Scheduler implements AutoCloseable {
+    private static final long START_MS = Instant.parse("2030-01-01T00:00:00Z").toEpochMilli();
+    private static final int MAX_TURNS_AT_ONE_TIME = 1_000_000;
+    private static final Duration CLOSE_TIME = Duration.ofMinutes(2);
+
+    private final Thread driver = Thread.currentThread();
+    private final Thread.Builder.OfVirtual builder = builderOn(this::makeReady);
+    private final List<Runnable> ready = new ArrayList<>();
+    private final NavigableSet<Timer> timers = new TreeSet<>(
+            Comparator.comparingLong((Timer timer) -> timer.dueNanos).thenComparingLong(timer -> timer.number));
+    private final Set<Thread> threads = new LinkedHashSet<>();
+    private final List<String> trace = new ArrayList<>();
+    private final AtomicReference<Throwable> failure = new AtomicReference<>();
+    private SplittableRandom generator;
+    private long nanos;
+    private long timerCount;
+    private long turns;
+
+    /** An action that the driver runs at a simulated time. */
+    public final class Timer {
+        private final long number = timerCount++;
+        private final long dueNanos;
+        private final Runnable action;
+
+        private Timer(long dueNanos, Runnable action) {
+            this.dueNanos = dueNanos;
+            this.action = action;
+        }
+
+        /** Returns false if the action has run already. */
+        public boolean cancel() {
+            return timers.remove(this);
+        }
+    }
+
+    public Scheduler(long seed) {
+        generator = new SplittableRandom(seed);
+    }
+
+    /** The JDK has no public way to give virtual threads another scheduler. */
+    private static Thread.Builder.OfVirtual builderOn(Executor scheduler) {
+        try {
+            var constructor = Thread.ofVirtual().getClass().getDeclaredConstructor(Executor.class);
+            constructor.setAccessible(true);
+            return constructor.newInstance(scheduler);
+        } catch (ReflectiveOperationException | InaccessibleObjectException e) {
+            throw new IllegalStateException(
+                    "the simulation needs JDK 25 with --add-opens=java.base/java.lang=ALL-UNNAMED", e);
+        }
+    }
+
+    private void makeReady(Runnable turn) {
+        Thread caller = Thread.currentThread();
+        if (caller.equals(driver) || threads.contains(caller)) {
+            ready.add(turn);
+        } else {
+            fail(new Violation("determinism", "a simulated thread was woken by " + caller));
+        }
+    }
+
+    // ---- for the driver and the threads
+
+    /** Returns the generator for decisions that are made while threads run. */
+    public RandomGenerator random() {
+        return () -> generator.nextLong();
+    }
+
+    public long nanoTime() {
+        return nanos;
+    }
+
+    /** Returns the time of a clock that is right. */
+    public long millis() {
+        return START_MS + nanos / 1_000_000;
+    }
+
+    /** The action must not block. */
+    public Timer after(long delayNanos, Runnable action) {
+        var timer = new Timer(LongMath.saturatedAdd(nanos, Math.max(0, delayNanos)), action);
+        timers.add(timer);
+        return timer;
+    }
+
+    /** Returns an unstarted thread. Anything that it throws fails the run. */
+    Thread newThread(String name, Runnable task) {
+        Thread thread = builder.name(name).unstarted(() -> {
+            try {
+                task.run();
+            } catch (RuntimeException | Error e) {
+                fail(e);
+            } finally {
+                threads.remove(Thread.currentThread());
+            }
+        });
+        threads.add(thread);
+        return thread;
+    }
+
+    public boolean isDriver() {
+        return Thread.currentThread().equals(driver);
+    }
+
+    /** Adds a sentence to the trace. It must not depend on anything but the seed, as a temporary path would. */
+    public void say(String sentence) {
+        trace.add(sentence);
+    }
+
+    /** Fails the run after the current turn, even if the code under test would catch an exception. */
+    public void fail(Throwable cause) {
+        failure.compareAndSet(null, cause);
+    }
+
+    // ---- for the driver
+
+    /** Runs threads and due timers until all threads are blocked. No time passes. */
+    public void runReady() {
+        for (int left = MAX_TURNS_AT_ONE_TIME; failure.get() == null; left--) {
+            if (left == 0) {
+                fail(new Violation("progress", "threads keep running although no time passes"));
+            } else if (!timers.isEmpty() && timers.first().dueNanos <= nanos) {
+                timers.removeFirst().action.run();
+            } else if (ready.isEmpty()) {
+                return;
+            } else {
+                Collections.swap(ready, generator.nextInt(ready.size()), ready.size() - 1);
+                turns++;
+                ready.removeLast().run();
+            }
+        }
+        Throwable cause = failure.getAndSet(null);
+        Throwables.throwIfUnchecked(cause);
+        throw new IllegalStateException(cause);
+    }
+
+    /** Lets time pass from timer to timer. */
+    public void runFor(Duration duration) {
+        runUntil(() -> false, duration);
+    }
+
+    /** Returns false if the condition still does not hold after {@code limit}. */
+    public boolean runUntil(BooleanSupplier condition, Duration limit) {
+        long end = nanos + limit.toNanos();
+        for (runReady(); !condition.getAsBoolean(); runReady()) {
+            if (nanos == end) {
+                return false;
+            }
+            nanos = timers.isEmpty() ? end : Math.min(end, timers.first().dueNanos);
+        }
+        return true;
+    }
+
+    /** Moves the clocks at once, as if all machines had been suspended. Each periodic task then runs once, not once for each period. */
+    public void jump(Duration duration) {
+        runReady();
+        nanos += duration.toNanos();
+        runReady();
+    }
+
+    /** Runs a blocked thread at once, so that this interrupt cannot hide one from another thread. */
+    void interruptAndRun(Thread thread) {
+        int before = ready.size();
+        thread.interrupt();
+        if (ready.size() > before) {
+            ready.removeLast().run();
+        }
+    }
+
+    void reseed(long seed) {
+        generator = new SplittableRandom(seed);
+    }
+
+    List<String> trace() {
+        return List.copyOf(trace);
+    }
+
+    long turns() {
+        return turns;
+    }
+
+    /** Interrupts the remaining threads and lets them end, because the JVM would otherwise keep them and all that they refer to. */
+    @Override
+    public void close() {
+        for (int attempts = threads.size() + 1; attempts > 0 && !threads.isEmpty(); attempts--) {
+            List.copyOf(threads).forEach(Thread::interrupt);
+            try {
+                jump(CLOSE_TIME);
+            } catch (RuntimeException | AssertionError e) {
+                // The run has its result, and these threads find their world closed.
+            }
+        }
+    }
+}
